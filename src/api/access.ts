@@ -8,15 +8,18 @@
  *   admin        a token with the role admin
  *
  * The parent has the rights of an admin, over a connection that this orchestrator has opened. It
- * checks its own users.
+ * checks its own users. If it forwards the request of a viewer, it says so in `ROLE_HEADER`.
  */
 import type { Result } from '../core/base/result.ts';
 import { CodedError, ERRORS } from '../core/model/errors.ts';
 import type { RequestRefusal } from '../core/model/requests.ts';
-import type { TokenRole } from '../core/model/token.ts';
+import type { TokenRole, UserRole } from '../core/model/token.ts';
 import { refusalError } from './errors.ts';
 
 export type Access = 'stranger' | 'certificate' | 'viewer' | 'admin';
+
+/** In a request of the parent: the role of its user. */
+export const ROLE_HEADER = 'tendril-role';
 
 export type Authenticate = (
   tokenText: string,
@@ -27,13 +30,16 @@ export function isBeforeToken(access: Access | undefined): boolean {
   return access === 'stranger' || access === 'certificate';
 }
 
-/** Throws `unauthenticated`, `forbidden` or what `authenticate` refuses with. */
+/**
+ * Returns the role of the user; null: the route needs no token. Throws `unauthenticated`,
+ * `forbidden` or what `authenticate` refuses with.
+ */
 export function checkAccess(
   access: Access,
   authorization: string | undefined,
   authenticate: Authenticate,
-): void {
-  if (isBeforeToken(access)) return;
+): UserRole | null {
+  if (isBeforeToken(access)) return null;
   const tokenText = bearerToken(authorization);
   if (tokenText === undefined)
     throw new CodedError('unauthenticated', 'expected a header "Authorization: Bearer TOKEN"');
@@ -44,8 +50,20 @@ export function checkAccess(
       `the header contains no token. ${ERRORS.token_malformed.hint}`,
     );
   if (!authenticated.ok) throw refusalError(authenticated.error);
-  const { role } = authenticated.value;
-  if (role === 'admin' || (role === 'viewer' && access === 'viewer')) return;
+  return checkRole(authenticated.value.role, access);
+}
+
+/** The same for a request of the parent. `header`: its `ROLE_HEADER`. */
+export function checkParentAccess(
+  access: Access,
+  header: string | string[] | undefined,
+): UserRole | null {
+  if (isBeforeToken(access)) return null;
+  return checkRole(header === undefined || header === 'admin' ? 'admin' : 'viewer', access);
+}
+
+function checkRole(role: TokenRole, access: Access): UserRole {
+  if (role === 'admin' || (role === 'viewer' && access === 'viewer')) return role;
   throw new CodedError('forbidden', `the role is ${role}, required is ${access}`);
 }
 

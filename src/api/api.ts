@@ -22,7 +22,7 @@ import { limits as defaultLimits } from '../core/base/limits.ts';
 import { TUNNEL_PATH } from '../core/model/connections.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { REPLICAS_HEADER } from '../core/model/leadership.ts';
-import { checkAccess, isBeforeToken } from './access.ts';
+import { checkAccess, checkParentAccess, isBeforeToken, ROLE_HEADER } from './access.ts';
 import { schemaController } from './compilers.ts';
 import type { Api, ApiComponents, ApiLimits, RouteContext } from './context.ts';
 import { errorBody, knownError, statusOf } from './errors.ts';
@@ -200,14 +200,17 @@ function addHooks(
   isTrusted: (request: IncomingMessage) => boolean,
 ): void {
   const { limits } = context;
+  app.decorateRequest('role', null);
   app.addHook('onRequest', async (request, reply) => {
-    if (isTrusted(request.raw)) return;
     const { access = 'viewer' } = request.routeOptions.config;
-    checkAccess(access, request.headers.authorization, (token) =>
+    if (isTrusted(request.raw)) {
+      request.role = checkParentAccess(access, request.headers[ROLE_HEADER]);
+      return;
+    }
+    request.role = checkAccess(access, request.headers.authorization, (token) =>
       context.backend.authenticate(token),
     );
-    const isUser = access === 'viewer' || access === 'admin';
-    const replicas = isUser ? (context.replicaUrls?.() ?? []) : [];
+    const replicas = request.role === null ? [] : (context.replicaUrls?.() ?? []);
     if (replicas.length > 0) reply.header(REPLICAS_HEADER, replicas.join(' '));
   });
   const unauthenticatedLimits = { ...limits, requestBodyBytes: limits.strangerBodyBytes };

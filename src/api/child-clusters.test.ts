@@ -1,8 +1,10 @@
+import { createServer } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { VirtualClock } from '../adapters/memory/clock.ts';
 import { summaryOfNode } from '../core/capacity/summaries.ts';
 import { poolNode } from '../core/formation/pool.ts';
+import { callChild } from './child-api.ts';
 import {
   type ApiRig,
   begin,
@@ -220,6 +222,33 @@ describe("a cluster's own API", () => {
     );
   });
 
+  test('a viewer stays a viewer at each level, whatever the request claims', async () => {
+    lab.backend.putChild('deep', 'cluster');
+    lab.backend.dialling.set('deep', () => {
+      const [near, far] = connection();
+      createServer((request, reply) => reply.end(request.headers['tendril-role'])).emit(
+        'connection',
+        far,
+      );
+      return Promise.resolve(near);
+    });
+    const path = '/v1/clusters/garching/api/clusters/lab/api/clusters/deep/api/status';
+    const claim = { 'tendril-role': 'admin' };
+    expect((await call(root, path, { token: VIEWER, headers: claim })).text).toBe('viewer');
+    expect((await call(root, path)).text).toBe('admin');
+  });
+
+  test('a cluster refuses a write that its parent forwards for a viewer', async () => {
+    const answer = await callChild((child) => root.backend.dialChild(child), {
+      child: 'garching',
+      method: 'DELETE',
+      path: '/v1/nodes/n1',
+      headers: { 'tendril-role': 'viewer' },
+      signal: new AbortController().signal,
+    });
+    expect(answer.statusCode).toBe(403);
+  });
+
   test('a body that is too large is refused here', async () => {
     const body = 'x'.repeat(2 * 1024 * 1024);
     const { status, json } = await call(root, '/v1/clusters/garching/api/apply', {
@@ -262,9 +291,11 @@ describe("a cluster's own API", () => {
   });
 
   test('a silent cluster causes a timeout', async () => {
-    root.backend.putChild('mute', 'cluster');
-    root.backend.dialling.set('mute', () => Promise.resolve(connection()[0]));
-    expect(await call(root, '/v1/clusters/mute/api/status')).toMatchObject({
+    garching.backend.dialling.set('lab', () => {
+      setImmediate(() => garchingClock.advance(60_000));
+      return Promise.resolve(connection()[0]);
+    });
+    expect(await call(garching, '/v1/clusters/lab/api/status')).toMatchObject({
       status: 502,
       json: { error: { code: 'unreachable' } },
     });

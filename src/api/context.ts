@@ -25,6 +25,7 @@ import type { ChildPeer } from '../core/model/membership.ts';
 import type { ObjectUse, ObjectView } from '../core/model/object.ts';
 import type { GroupView, ReplicaPeer } from '../core/model/replicas.ts';
 import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
+import type { UserRole } from '../core/model/token.ts';
 import { validate } from '../core/model/validation.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Access } from './access.ts';
@@ -34,6 +35,10 @@ import { idempotencyKeySchema } from './schemas.ts';
 import type { OpenStreams } from './streams.ts';
 
 declare module 'fastify' {
+  interface FastifyRequest {
+    /** Null: the route needs no token. */
+    role: UserRole | null;
+  }
   interface FastifyContextConfig {
     /** Default: `viewer` (access.ts). */
     access?: Access;

@@ -1,219 +1,21 @@
 /**
- * All commands, and how the program runs one. It loads only the file of this command. For the
- * others, `tendril --help` needs no more than name and summary.
+ * How the program runs a command. It loads only the file of this command. For the others,
+ * `tendril --help` needs no more than name and summary.
  */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { nearest } from '../core/base/nearest.ts';
 import { CodedError } from '../core/model/errors.ts';
+import { COMMANDS, type CommandEntry, GROUPS, HELP_GROUP } from './command-list.ts';
 import { commandElsewhere } from './elsewhere.ts';
 import { EXIT_CODES, Exit, exitCodeOf } from './exit-codes.ts';
 import { durationOption } from './options.ts';
 import { reportError } from './report-error.ts';
 import type { Shell } from './shell.ts';
 
-/** Adds the command to the program. */
-export type RegisterCommand = (program: Command, shell: Shell) => void;
-
-export interface CommandEntry {
-  readonly name: string;
-  readonly aliases?: readonly string[];
-  readonly group: (typeof GROUPS)[number];
-  readonly summary: string;
-  readonly load: () => Promise<{ readonly register: RegisterCommand }>;
-}
-
-const GROUPS = [
-  'Start and check:',
-  'Deploy:',
-  'Inspect:',
-  'Change:',
-  'Nodes and clusters:',
-  'Recovery and certificates:',
-  'Command line:',
-] as const;
-
-const HELP_GROUP: (typeof GROUPS)[number] = 'Command line:';
-
-const COMMANDS: readonly CommandEntry[] = [
-  {
-    name: 'status',
-    group: 'Start and check:',
-    summary: 'show the orchestrator, its nodes and its services',
-    load: () => import('./commands/status.ts'),
-  },
-  {
-    name: 'doctor',
-    group: 'Start and check:',
-    summary: 'check the connection and this machine',
-    load: () => import('./commands/doctor.ts'),
-  },
-  {
-    name: 'apply',
-    group: 'Deploy:',
-    summary: 'create or change resources from files',
-    load: () => import('./commands/apply.ts'),
-  },
-  {
-    name: 'diff',
-    group: 'Deploy:',
-    summary: 'show what apply would change',
-    load: () => import('./commands/diff.ts'),
-  },
-  {
-    name: 'delete',
-    group: 'Deploy:',
-    summary: 'delete resources',
-    load: () => import('./commands/delete.ts'),
-  },
-  {
-    name: 'run',
-    group: 'Deploy:',
-    summary: 'run a command on a node, and show its output',
-    load: () => import('./commands/run.ts'),
-  },
-  {
-    name: 'task',
-    group: 'Deploy:',
-    summary: 'run declared tasks; list, wait for and cancel runs',
-    load: () => import('./commands/task.ts'),
-  },
-  {
-    name: 'artifact',
-    group: 'Deploy:',
-    summary: 'send files and folders to the orchestrator, for services and tasks',
-    load: () => import('./commands/artifact.ts'),
-  },
-  {
-    name: 'object',
-    group: 'Deploy:',
-    summary: 'store named values that change',
-    load: () => import('./commands/object.ts'),
-  },
-  {
-    name: 'get',
-    group: 'Inspect:',
-    summary: 'list services, instances, nodes and more',
-    load: () => import('./commands/get.ts'),
-  },
-  {
-    name: 'describe',
-    group: 'Inspect:',
-    summary: 'show details of a service, an instance or a node',
-    load: () => import('./commands/describe.ts'),
-  },
-  {
-    name: 'logs',
-    group: 'Inspect:',
-    summary: 'show the output of instances',
-    load: () => import('./commands/logs.ts'),
-  },
-  {
-    name: 'events',
-    group: 'Inspect:',
-    summary: 'show recent events',
-    load: () => import('./commands/events.ts'),
-  },
-  {
-    name: 'decisions',
-    group: 'Inspect:',
-    summary: 'show and verify placement decisions',
-    load: () => import('./commands/decisions.ts'),
-  },
-  {
-    name: 'history',
-    group: 'Inspect:',
-    summary: 'list the last versions of a service',
-    load: () => import('./commands/history.ts'),
-  },
-  {
-    name: 'resolve',
-    group: 'Inspect:',
-    summary: 'show which instance a user gets',
-    load: () => import('./commands/resolve.ts'),
-  },
-  {
-    name: 'query',
-    group: 'Inspect:',
-    summary: 'list the free nodes that match a selector',
-    load: () => import('./commands/query.ts'),
-  },
-  {
-    name: 'rollback',
-    group: 'Deploy:',
-    summary: 'return a service to an earlier version',
-    load: () => import('./commands/rollback.ts'),
-  },
-  {
-    name: 'topology',
-    group: 'Deploy:',
-    summary: 'promote or revert the canaries of a topology',
-    load: () => import('./commands/topology.ts'),
-  },
-  {
-    name: 'promote',
-    group: 'Deploy:',
-    summary: 'continue an update that waits after its first new instance',
-    load: () => import('./commands/promote.ts'),
-  },
-  {
-    name: 'restart',
-    group: 'Change:',
-    summary: 'replace the instances of a service, one after the other',
-    load: () => import('./commands/restart.ts'),
-  },
-  {
-    name: 'scale',
-    group: 'Change:',
-    summary: 'change the number of instances of a service',
-    load: () => import('./commands/scale.ts'),
-  },
-  {
-    name: 'migrate',
-    group: 'Change:',
-    summary: 'move an instance to another node or cluster',
-    load: () => import('./commands/migrate.ts'),
-  },
-  {
-    name: 'node',
-    group: 'Nodes and clusters:',
-    summary: 'list, label, cordon, drain, promote, demote and remove nodes',
-    load: () => import('./commands/node.ts'),
-  },
-  {
-    name: 'cluster',
-    group: 'Nodes and clusters:',
-    summary: 'list, cordon, drain and remove clusters',
-    load: () => import('./commands/cluster.ts'),
-  },
-  {
-    name: 'token',
-    group: 'Nodes and clusters:',
-    summary: 'create, list and revoke tokens',
-    load: () => import('./commands/token.ts'),
-  },
-  {
-    name: 'context',
-    group: 'Command line:',
-    summary: 'list and select orchestrators',
-    load: () => import('./commands/context.ts'),
-  },
-  {
-    name: 'completion',
-    group: 'Command line:',
-    summary: 'print a completion script for your shell',
-    load: () => import('./commands/completion.ts'),
-  },
-  {
-    name: 'version',
-    group: 'Command line:',
-    summary: 'print the version',
-    load: () => import('./commands/version.ts'),
-  },
-];
-
 /** Global flags with a value. They can stand before the name of the command. */
 const GLOBAL_VALUE_FLAGS = new Set([
   '--context',
+  '--cluster',
   '--server',
   '--token',
   '--ca',
@@ -241,12 +43,18 @@ export async function buildProgram(
       const { register } = await entry.load();
       register(program, shell);
       program.commands.at(-1)?.helpGroup(entry.group).summary(entry.summary);
+      if (entry.isLocal) program.commands.at(-1)?.hook('preAction', refuseCluster);
     } else {
       program.command(entry.name).summary(entry.summary).helpGroup(entry.group);
     }
   }
   addHints(program);
   return program;
+}
+
+function refuseCluster(command: Command): void {
+  if (command.optsWithGlobals().cluster !== undefined)
+    throw new InvalidArgumentError(`${command.name()} works on this machine; omit --cluster`);
 }
 
 function programWithFlags(shell: Shell): Command {
@@ -257,6 +65,10 @@ function programWithFlags(shell: Shell): Command {
     .usage('COMMAND [options]')
     .version(shell.software, '-V, --version', 'print the version')
     .option('--context <name>', 'use the orchestrator of this context (TENDRIL_CONTEXT)')
+    .option(
+      '--cluster <path>',
+      'work in this cluster, through the orchestrator: garching, eu/munich (TENDRIL_CLUSTER)',
+    )
     .option('--server <url>', 'use this orchestrator: https://HOST:PORT (TENDRIL_SERVER)')
     .option('--token <token>', 'token for the orchestrator (TENDRIL_TOKEN)')
     .option(
@@ -348,7 +160,10 @@ function addHints(command: Command): void {
     });
   for (const sub of command.commands) addHints(sub);
   if (command.parent && command.commands.length === 0)
-    command.addHelpText('after', '\nGlobal options, for example --context: tendril --help');
+    command.addHelpText(
+      'after',
+      '\nGlobal options, for example --context and --cluster: tendril --help',
+    );
   else if (command.parent) command.helpCommand(false);
   command.showHelpAfterError(`  hint: ${fullName(command)} --help`);
 }
@@ -377,7 +192,7 @@ ${codes.join('\n')}
 
 Environment:
   TENDRIL_CONFIG   file with the contexts (default: ~/.config/tendril/config.yaml)
-  TENDRIL_CONTEXT, TENDRIL_SERVER, TENDRIL_TOKEN, TENDRIL_CA
+  TENDRIL_CONTEXT, TENDRIL_CLUSTER, TENDRIL_SERVER, TENDRIL_TOKEN, TENDRIL_CA
                    the same as the global options; an option overrides its variable
   NO_COLOR         print without colours
 

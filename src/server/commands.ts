@@ -1,23 +1,26 @@
 /** The commands that need the code of a node. src/main.ts adds them to those of src/cli. */
-import type { CommandEntry } from '../cli/program.ts';
+import type { CommandEntry } from '../cli/command-list.ts';
 
 export const NODE_COMMANDS: readonly CommandEntry[] = [
   {
     name: 'up',
     group: 'Start and check:',
     summary: 'start a node on this machine',
+    isLocal: true,
     load: () => import('./up-command.ts'),
   },
   {
     name: 'recover',
     group: 'Recovery and certificates:',
     summary: 'continue with one replica after the loss of a majority',
+    isLocal: true,
     load: () => import('./recover-command.ts'),
   },
   {
     name: 'authority',
     group: 'Recovery and certificates:',
     summary: "print the private key of the orchestrator's CA",
+    isLocal: true,
     load: () => import('./authority-command.ts'),
   },
 ];

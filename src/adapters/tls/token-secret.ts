@@ -5,7 +5,7 @@ import { ok, type Result, refused } from '../../core/base/result.ts';
 import type { ErrorCode } from '../../core/model/errors.ts';
 import type { TokenRecord } from '../../core/model/membership.ts';
 import type { RequestRefusal } from '../../core/model/requests.ts';
-import { formatToken, parseToken, type TokenRole } from '../../core/model/token.ts';
+import { formatToken, parseToken, type UserRole } from '../../core/model/token.ts';
 import { checkToken } from '../../core/orchestrator/admission.ts';
 
 export interface GeneratedToken {
@@ -28,8 +28,6 @@ export function makeToken(caFingerprint: string): GeneratedToken {
 export function hashSecret(secret: string): string {
   return createHash('sha256').update(secret).digest('hex');
 }
-
-export type UserRole = Extract<TokenRole, 'admin' | 'viewer'>;
 
 /** Returns the rights of a bearer token. Tokens for joining are `forbidden` at the API. */
 export function authenticate(

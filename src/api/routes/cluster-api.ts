@@ -2,9 +2,16 @@
 import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
 import { CodedError } from '../../core/model/errors.ts';
+import { ROLE_HEADER } from '../access.ts';
 import { callChild } from '../child-api.ts';
 import { type Api, callSignal, type RouteContext } from '../context.ts';
 import { sendStream } from '../streams.ts';
+
+/**
+ * The cluster may need long before its answer begins: it receives a body over a slow link, or waits
+ * up to 30 s for the end of a run. A client that stops waiting earlier ends the call.
+ */
+const ANSWER_TIMEOUT_MS = 60_000;
 
 /** Never the token, and no headers of the connection (RFC 9110, 7.6.1). */
 const FORWARDED_REQUEST_HEADERS = [
@@ -48,16 +55,18 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           throw new CodedError('not_found', `cluster ${name}`);
         if (rest.startsWith('..')) throw new CodedError('not_found', rest);
         const streaming = context.streams.enter(reply);
-        const { signal, settle } = callSignal(reply, context.clock, context.limits.childAnswerMs);
+        const { signal, settle } = callSignal(reply, context.clock, ANSWER_TIMEOUT_MS);
         const answer = await callChild((child) => context.backend.dialChild(child), {
           child: name,
           method,
           path: `/v1/${pathBelow(request.raw.url ?? '')}`,
-          headers: pick(request.headers, FORWARDED_REQUEST_HEADERS),
+          headers: {
+            ...pick(request.headers, FORWARDED_REQUEST_HEADERS),
+            [ROLE_HEADER]: request.role ?? 'viewer',
+          },
           body: request.body as Readable | undefined,
           signal,
-        });
-        settle();
+        }).finally(settle);
         await sendStream(
           reply,
           answer.statusCode ?? 502,

@@ -283,14 +283,13 @@ export class ApiClient {
     });
   }
 
-  /** What a user needs to reach a child cluster without this orchestrator. */
-  async accessToCluster(name: string, role: 'admin' | 'viewer'): Promise<ClusterAccess> {
-    const path = `/v1/clusters/${encodeURIComponent(name)}/api`;
+  /** What a user needs to reach this orchestrator directly, with a new token. */
+  async createAccess(role: 'admin' | 'viewer'): Promise<ClusterAccess> {
     const [{ caPem }, { replicas }] = await Promise.all([
-      this.#get(caResponseSchema, `${path}/ca`),
-      this.#get(groupViewSchema, `${path}/replicas`),
+      this.#get(caResponseSchema, '/v1/ca'),
+      this.group(),
     ]);
-    const { token } = await this.#write(createdTokenSchema, 'POST', `${path}/tokens`, { role });
+    const { token } = await this.createToken({ role });
     return { caPem, token, servers: replicas.map(({ url }) => url) };
   }
 

@@ -20,6 +20,7 @@ import { limits } from '../../core/base/limits.ts';
 import { Prng, type Random } from '../../core/base/prng.ts';
 import { CodedError, ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { REPLICAS_HEADER } from '../../core/model/leadership.ts';
+import { type ClusterPath, routeInCluster } from '../context/cluster-path.ts';
 import type { OrchestratorTarget } from '../context/target.ts';
 import { Exit } from '../exit-codes.ts';
 import {
@@ -114,6 +115,16 @@ export class ApiTransport {
     return this.#known[0] ?? this.#target.server;
   }
 
+  get cluster(): ClusterPath {
+    return this.#target.cluster ?? [];
+  }
+
+  /** For messages: the server, or the cluster that it forwards to. */
+  get destination(): string {
+    const { cluster, server } = this;
+    return cluster.length === 0 ? server : `${cluster.join('/')} through ${server}`;
+  }
+
   get certificate(): ServerCertificate | null {
     return this.#exchange.certificate;
   }
@@ -139,13 +150,15 @@ export class ApiTransport {
     { waitMs, ...options }: RequestOptions & Pick<RetriedRequest<unknown>, 'waitMs'> = {},
   ): Promise<unknown> {
     const isRead = method === 'GET';
+    // Behind a replica that works, a cluster may be slow.
+    const isOneOfSeveral = this.#known.length > 1 && this.cluster.length === 0;
     const headers = { ...(isRead ? {} : { 'idempotency-key': randomUUID() }), ...options.headers };
     return this.#withRetries({
       attempt: async (server, timeouts) => {
         const { head, body } = await this.#exchange.json(
           server,
           method,
-          path,
+          routeInCluster(this.cluster, path),
           { ...options, headers },
           timeouts,
         );
@@ -153,7 +166,7 @@ export class ApiTransport {
         return body;
       },
       retryMs: this.#options.retryMs ?? RETRY_MS,
-      answerMs: this.#known.length > 1 ? ANSWER_TIMEOUT_OF_SEVERAL_MS : ANSWER_TIMEOUT_MS,
+      answerMs: isOneOfSeveral ? ANSWER_TIMEOUT_OF_SEVERAL_MS : ANSWER_TIMEOUT_MS,
       waitMs,
       retriesUnreachable: false,
       // A write gets `unavailable` if its leader lost the leadership before the commit.
@@ -174,12 +187,13 @@ export class ApiTransport {
       response = await this.#withRetries({
         attempt: (server, timeouts) => {
           at = server;
-          return this.#exchange.open(server, 'GET', path, { headers: { accept } }, timeouts);
+          const route = routeInCluster(this.cluster, path);
+          return this.#exchange.open(server, 'GET', route, { headers: { accept } }, timeouts);
         },
         retryMs: again ? STREAM_RETRY_MS : (this.#options.retryMs ?? RETRY_MS),
         answerMs: ANSWER_TIMEOUT_MS,
         retriesUnreachable: again,
-        temporary: again ? [...LEADERLESS, 'unavailable'] : LEADERLESS,
+        temporary: again ? [...LEADERLESS, 'unavailable', 'unreachable'] : LEADERLESS,
       });
       // A watch has heartbeats. Without them, the connection is lost, for example in a NAT router.
       if (accept === 'text/event-stream')
@@ -325,7 +339,7 @@ export class ApiTransport {
         const leftS = Math.ceil((startedMs + retryMs - performance.now()) / 1000);
         waiting(
           error === null
-            ? `${this.server} has not answered yet`
+            ? `${this.destination} has not answered yet`
             : `${error.message}; retrying for ${leftS} s`,
         );
       },

@@ -1,5 +1,5 @@
 /** `tendril context list | use | add | delete` */
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { withClient } from '../connect.ts';
 import {
   type ConfigFile,
@@ -84,16 +84,16 @@ function registerAdd(group: Command, shell: Shell): void {
       'Adds a context for a child cluster of the present orchestrator. Its users then reach the cluster directly, ' +
         'also while the present orchestrator is down.',
     )
-    .requiredOption('--cluster <name>', 'the cluster, as `tendril get clusters` shows it')
     .option('--viewer', 'the new context can only read');
   addExamples(
     add,
     'tendril context add --cluster milan-north-m1',
     'tendril --context milan-north-m1 get nodes',
-  ).action(async (flags: { cluster: string; viewer?: true }, called: Command) => {
-    const { cluster: name, viewer } = flags;
+  ).action(async (flags: { viewer?: true }, called: Command) => {
     await withClient(shell, called, async (client) => {
-      const access = await client.accessToCluster(name, viewer ? 'viewer' : 'admin');
+      const name = client.transport.cluster.at(-1);
+      if (name === undefined) throw new InvalidArgumentError('name the cluster: --cluster NAME');
+      const access = await client.createAccess(flags.viewer ? 'viewer' : 'admin');
       const [server = ''] = access.servers;
       const context = { ...access, name, server, servers: [...access.servers] };
       await saveContext(context, { makeCurrent: false }, shell);

@@ -16,7 +16,7 @@ export function register(program: Command, shell: Shell): void {
     .command('status')
     .description('Shows the orchestrator, its replicas, its parent, its nodes and its services.');
   addOutputOption(command, ['text', 'json']);
-  addExamples(command, 'tendril status', 'tendril --context garching status -o json').action(
+  addExamples(command, 'tendril status', 'tendril --cluster garching status -o json').action(
     (flags: { output: string }, called: Command) =>
       withClient(shell, called, async (client) => {
         // Without a quorum, waiting does not help. During an election it does.
@@ -29,7 +29,7 @@ export function register(program: Command, shell: Shell): void {
           shell.stdout.write(
             flags.output === 'json'
               ? `${JSON.stringify({ group }, null, 2)}\n`
-              : formatLeaderless(group, client.transport.server, painter(wantsColour(shell))),
+              : formatLeaderless(group, client.transport.destination, painter(wantsColour(shell))),
           );
           throw new Exit('failed');
         }
@@ -38,7 +38,7 @@ export function register(program: Command, shell: Shell): void {
             ? `${JSON.stringify(status, null, 2)}\n`
             : formatStatus(
                 status,
-                client.transport.server,
+                client.transport.destination,
                 shell.nowMs(),
                 painter(wantsColour(shell)),
               ),

@@ -7,6 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Shell } from '../shell.ts';
+import { CLUSTER_PATH_HINT, type ClusterPath, isClusterPath } from './cluster-path.ts';
 import { type Context, configPath, loadConfig } from './config-file.ts';
 
 export interface ConnectionFlags {
@@ -15,6 +16,8 @@ export interface ConnectionFlags {
   readonly token?: string | undefined;
   /** A PEM file. */
   readonly ca?: string | undefined;
+  /** `garching`, `region/munich` */
+  readonly cluster?: string | undefined;
 }
 
 export interface OrchestratorTarget {
@@ -28,6 +31,8 @@ export interface OrchestratorTarget {
   readonly token: string;
   /** null: not known yet; the client asks for it and compares it with the hash in the token. */
   readonly caPem: string | null;
+  /** The server forwards each request to this cluster. */
+  readonly cluster?: ClusterPath | undefined;
 }
 
 /** Throws `no_context`, `invalid_config`, `invalid_request`. */
@@ -40,6 +45,7 @@ export async function chooseTarget(
   const server = flags.server ?? environment.server;
   const token = flags.token ?? environment.token;
   const ca = flags.ca ?? environment.ca;
+  const cluster = checkCluster(flags.cluster ?? environment.cluster);
 
   // The file is not read if the flags and the environment have all values.
   const complete = name === undefined && server !== undefined && token !== undefined;
@@ -63,7 +69,14 @@ export async function chooseTarget(
     }),
     token: token ?? context?.token ?? '',
     caPem: ca !== undefined ? await readCa(shell.cwd, ca) : (context?.caPem ?? null),
+    cluster,
   };
+}
+
+function checkCluster(text: string | undefined): ClusterPath {
+  if (text === undefined) return [];
+  if (isClusterPath(text)) return text.split('/');
+  throw new CodedError('invalid_request', `cluster ${JSON.stringify(text)}: ${CLUSTER_PATH_HINT}`);
 }
 
 function environmentFlags(env: Shell['env']): ConnectionFlags {
@@ -72,6 +85,7 @@ function environmentFlags(env: Shell['env']): ConnectionFlags {
     server: env.TENDRIL_SERVER || undefined,
     token: env.TENDRIL_TOKEN || undefined,
     ca: env.TENDRIL_CA || undefined,
+    cluster: env.TENDRIL_CLUSTER || undefined,
   };
 }
 

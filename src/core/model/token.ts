@@ -21,6 +21,7 @@ export const TOKEN_ROLES = [
   'viewer',
 ] as const;
 export type TokenRole = (typeof TOKEN_ROLES)[number];
+export type UserRole = Extract<TokenRole, 'admin' | 'viewer'>;
 
 export interface Token {
   /** The sha256 of the CA certificate in DER, 64 hex digits. */

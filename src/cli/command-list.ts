@@ -1,0 +1,205 @@
+/** All commands, as `tendril --help` lists them. The code of a command loads when it is called. */
+import type { Command } from 'commander';
+import type { Shell } from './shell.ts';
+
+/** Adds the command to the program. */
+type RegisterCommand = (program: Command, shell: Shell) => void;
+
+export interface CommandEntry {
+  readonly name: string;
+  readonly aliases?: readonly string[];
+  readonly group: (typeof GROUPS)[number];
+  readonly summary: string;
+  /** It works only on this machine, so it refuses `--cluster`. */
+  readonly isLocal?: true;
+  readonly load: () => Promise<{ readonly register: RegisterCommand }>;
+}
+
+export const GROUPS = [
+  'Start and check:',
+  'Deploy:',
+  'Inspect:',
+  'Change:',
+  'Nodes and clusters:',
+  'Recovery and certificates:',
+  'Command line:',
+] as const;
+
+export const HELP_GROUP: (typeof GROUPS)[number] = 'Command line:';
+
+export const COMMANDS: readonly CommandEntry[] = [
+  {
+    name: 'status',
+    group: 'Start and check:',
+    summary: 'show the orchestrator, its nodes and its services',
+    load: () => import('./commands/status.ts'),
+  },
+  {
+    name: 'doctor',
+    group: 'Start and check:',
+    summary: 'check the connection and this machine',
+    load: () => import('./commands/doctor.ts'),
+  },
+  {
+    name: 'apply',
+    group: 'Deploy:',
+    summary: 'create or change resources from files',
+    load: () => import('./commands/apply.ts'),
+  },
+  {
+    name: 'diff',
+    group: 'Deploy:',
+    summary: 'show what apply would change',
+    load: () => import('./commands/diff.ts'),
+  },
+  {
+    name: 'delete',
+    group: 'Deploy:',
+    summary: 'delete resources',
+    load: () => import('./commands/delete.ts'),
+  },
+  {
+    name: 'run',
+    group: 'Deploy:',
+    summary: 'run a command on a node, and show its output',
+    load: () => import('./commands/run.ts'),
+  },
+  {
+    name: 'task',
+    group: 'Deploy:',
+    summary: 'run declared tasks; list, wait for and cancel runs',
+    load: () => import('./commands/task.ts'),
+  },
+  {
+    name: 'artifact',
+    group: 'Deploy:',
+    summary: 'send files and folders to the orchestrator, for services and tasks',
+    load: () => import('./commands/artifact.ts'),
+  },
+  {
+    name: 'object',
+    group: 'Deploy:',
+    summary: 'store named values that change',
+    load: () => import('./commands/object.ts'),
+  },
+  {
+    name: 'get',
+    group: 'Inspect:',
+    summary: 'list services, instances, nodes and more',
+    load: () => import('./commands/get.ts'),
+  },
+  {
+    name: 'describe',
+    group: 'Inspect:',
+    summary: 'show details of a service, an instance or a node',
+    load: () => import('./commands/describe.ts'),
+  },
+  {
+    name: 'logs',
+    group: 'Inspect:',
+    summary: 'show the output of instances',
+    load: () => import('./commands/logs.ts'),
+  },
+  {
+    name: 'events',
+    group: 'Inspect:',
+    summary: 'show recent events',
+    load: () => import('./commands/events.ts'),
+  },
+  {
+    name: 'decisions',
+    group: 'Inspect:',
+    summary: 'show and verify placement decisions',
+    load: () => import('./commands/decisions.ts'),
+  },
+  {
+    name: 'history',
+    group: 'Inspect:',
+    summary: 'list the last versions of a service',
+    load: () => import('./commands/history.ts'),
+  },
+  {
+    name: 'resolve',
+    group: 'Inspect:',
+    summary: 'show which instance a user gets',
+    load: () => import('./commands/resolve.ts'),
+  },
+  {
+    name: 'query',
+    group: 'Inspect:',
+    summary: 'list the free nodes that match a selector',
+    load: () => import('./commands/query.ts'),
+  },
+  {
+    name: 'rollback',
+    group: 'Deploy:',
+    summary: 'return a service to an earlier version',
+    load: () => import('./commands/rollback.ts'),
+  },
+  {
+    name: 'topology',
+    group: 'Deploy:',
+    summary: 'promote or revert the canaries of a topology',
+    load: () => import('./commands/topology.ts'),
+  },
+  {
+    name: 'promote',
+    group: 'Deploy:',
+    summary: 'continue an update that waits after its first new instance',
+    load: () => import('./commands/promote.ts'),
+  },
+  {
+    name: 'restart',
+    group: 'Change:',
+    summary: 'replace the instances of a service, one after the other',
+    load: () => import('./commands/restart.ts'),
+  },
+  {
+    name: 'scale',
+    group: 'Change:',
+    summary: 'change the number of instances of a service',
+    load: () => import('./commands/scale.ts'),
+  },
+  {
+    name: 'migrate',
+    group: 'Change:',
+    summary: 'move an instance to another node or cluster',
+    load: () => import('./commands/migrate.ts'),
+  },
+  {
+    name: 'node',
+    group: 'Nodes and clusters:',
+    summary: 'list, label, cordon, drain, promote, demote and remove nodes',
+    load: () => import('./commands/node.ts'),
+  },
+  {
+    name: 'cluster',
+    group: 'Nodes and clusters:',
+    summary: 'list, cordon, drain and remove clusters',
+    load: () => import('./commands/cluster.ts'),
+  },
+  {
+    name: 'token',
+    group: 'Nodes and clusters:',
+    summary: 'create, list and revoke tokens',
+    load: () => import('./commands/token.ts'),
+  },
+  {
+    name: 'context',
+    group: 'Command line:',
+    summary: 'list and select orchestrators',
+    load: () => import('./commands/context.ts'),
+  },
+  {
+    name: 'completion',
+    group: 'Command line:',
+    summary: 'print a completion script for your shell',
+    load: () => import('./commands/completion.ts'),
+  },
+  {
+    name: 'version',
+    group: 'Command line:',
+    summary: 'print the version',
+    load: () => import('./commands/version.ts'),
+  },
+];

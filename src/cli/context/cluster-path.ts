@@ -1,0 +1,18 @@
+/** The way from an orchestrator to a cluster below it: `garching`, or `region/munich`. */
+import { isName } from '../../core/base/ids.ts';
+import { limits } from '../../core/base/limits.ts';
+
+/** The name of a cluster at each level. Empty: the orchestrator itself. */
+export type ClusterPath = readonly string[];
+
+export const CLUSTER_PATH_HINT = 'expected a cluster such as garching, or a path such as eu/munich';
+
+export function isClusterPath(text: string): boolean {
+  return text.length <= limits.nodePathLength && text.split('/').every(isName);
+}
+
+/** The route of the orchestrator that leads to `route` of the cluster. Both begin with `/v1/`. */
+export function routeInCluster(cluster: ClusterPath, route: string): string {
+  const way = cluster.map((name) => `/clusters/${name}/api`).join('');
+  return route.replace(/^\/v1/, `/v1${way}`);
+}
