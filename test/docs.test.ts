@@ -16,6 +16,7 @@ const limitsSource = [
   'etcd-limits',
   'formation-limits',
   'gossip-limits',
+  'log-limits',
   'task-limits',
   'user-limits',
 ]

@@ -88,7 +88,7 @@ export interface Backend {
    * see `volumeOwner`.
    */
   deleteVolume(owner: string, name: string): Promise<RequestOutcome>;
-  /** Events after this sequence number that are still in memory, oldest first. */
+  /** Events after this sequence number that are still kept, oldest first. */
   events(afterSequence: number): readonly EventView[];
   /** Records of placements that are kept: the newest, or those after a number; oldest first. */
   decisions(limit: number, after?: number): readonly DecisionRecord[];
@@ -98,10 +98,14 @@ export interface Backend {
   subscribe(listener: (change: ViewChange) => void): () => void;
   /** The answer that needs no entry of the log. Null: the request goes to the log. */
   answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null;
-  /** A request retried with the same key within memory is applied once and answered as before. */
+  /**
+   * A request retried with the same key within memory is applied once and answered as before.
+   * `actor`: its sender, for events.
+   */
   submit(
     request: ClientRequest,
     idempotencyKey?: string,
+    actor?: string,
   ): Promise<Result<RequestOutcome, RequestRefusal>>;
   /** What an instance wrote, wherever below it runs. Rejects with a CodedError. */
   instanceLogs(id: string, options: LogQuery, node?: string): Promise<Readable>;

@@ -29,6 +29,7 @@ import type { UserRole } from '../core/model/token.ts';
 import { validate } from '../core/model/validation.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Access } from './access.ts';
+import { actorOf } from './actor.ts';
 import type { Backend } from './backend.ts';
 import { invalid, refusalError } from './errors.ts';
 import { idempotencyKeySchema } from './schemas.ts';
@@ -169,7 +170,7 @@ export async function submit(
   request: FastifyRequest,
   write: ClientRequest,
 ): Promise<RequestOutcome> {
-  const outcome = await context.backend.submit(write, idempotencyKey(request));
+  const outcome = await context.backend.submit(write, idempotencyKey(request), actorOf(request));
   if (!outcome.ok) throw refusalError(outcome.error);
   return { effect: outcome.value.effect, name: outcome.value.name };
 }

@@ -4,7 +4,7 @@ import { CodedError } from '../core/model/errors.ts';
 import type { ChildKind } from '../core/model/membership.ts';
 import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { Summary } from '../core/model/summary.ts';
-import type { EventView, InstanceView } from '../core/model/views.ts';
+import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { connectionTable } from './connection-table.ts';
 import { formatUsage } from './node-usage.ts';
@@ -55,10 +55,7 @@ export async function describeService(
         'Last update',
         failed ? `version ${failed.generation} has failed: ${failed.reason}` : '',
       ),
-      [
-        'Created',
-        `${formatTime(service.createdAtMs)}, ${formatAge(nowMs - service.createdAtMs)} ago`,
-      ],
+      ['Created', timeAndAge(service.createdAtMs, context)],
     ]),
     section('Spec', printable(formatYaml(writtenSpec(service.spec)))),
     section(
@@ -118,8 +115,32 @@ export async function describeInstance(
   id: string,
   context: CellContext,
 ): Promise<string> {
-  const [instance, events] = await Promise.all([client.instance(id), client.events()]);
+  const events = await client.events();
+  const stop = events.findLast(
+    ({ message, subject }) => subject === `instance/${id}` && message.startsWith(STOP_EVENT),
+  );
+  const history = eventSection(events, new Set([`instance/${id}`]), context);
+  try {
+    return describePresent(await client.instance(id), context) + history;
+  } catch (error) {
+    if (!stop || !(error instanceof CodedError) || error.code !== 'not_found') throw error;
+    const fields: Field[] = [
+      ['Name', id],
+      ['State', state('TERMINATED', context)],
+      ...optional('Reason', stop.message.slice(STOP_EVENT.length)),
+      ['Stopped', timeAndAge(stop.atMs, context)],
+    ];
+    return formatFields(fields) + history;
+  }
+}
+
+function timeAndAge(atMs: number, { nowMs }: CellContext): string {
+  return `${formatTime(atMs)}, ${formatAge(nowMs - atMs)} ago`;
+}
+
+function describePresent(instance: InstanceView, context: CellContext): string {
   const { nowMs } = context;
+  const { lastFailure } = instance;
   const ready = instance.state === 'RUNNING' && !instance.ready ? ', not ready' : '';
   return [
     formatFields([
@@ -134,14 +155,14 @@ export async function describeInstance(
       ...optional('Addresses', endpoints(instance, true)),
       ['Restarts', String(instance.restarts)],
       ...optional('Exit code', instance.exitCode === null ? '' : String(instance.exitCode)),
+      ...optional(
+        'Last failure',
+        lastFailure ? `${formatAge(nowMs - lastFailure.atMs)} ago: ${lastFailure.reason}` : '',
+      ),
       ...optional('Replaces', instance.replaces ?? ''),
-      [
-        'Created',
-        `${formatTime(instance.createdAtMs)}, ${formatAge(nowMs - instance.createdAtMs)} ago`,
-      ],
+      ['Created', timeAndAge(instance.createdAtMs, context)],
     ]),
     ...(instance.refusals.length > 0 ? [refusals(instance, context)] : []),
-    eventSection(events, new Set([`instance/${id}`]), context),
   ].join('');
 }
 
@@ -172,10 +193,7 @@ export async function describeChild(
     ['Kind', child.kind],
     ['State', `${state(child.state, context)}, last heartbeat ${heard}`],
     ['Version', child.software || 'unknown'],
-    [
-      'Joined',
-      `${formatTime(child.registeredAtMs)}, ${formatAge(nowMs - child.registeredAtMs)} ago`,
-    ],
+    ['Joined', timeAndAge(child.registeredAtMs, context)],
   ];
   if (summary) fields.push(...resourceFields(kind, summary));
   return [

@@ -312,9 +312,11 @@ export class OrchestratorBackend {
   async submit(
     request: ClientRequest,
     idempotencyKey?: string,
+    actor?: string,
   ): Promise<Result<RequestOutcome, RequestRefusal>> {
     const answer = this.answerEarly(request) ?? (await this.#checker.refuseContents(request));
-    return answer ?? this.#components.driver.submit(this.#withoutMove(request), idempotencyKey);
+    const { driver } = this.#components;
+    return answer ?? driver.submit(this.#withoutMove(request), idempotencyKey, actor);
   }
 
   /**

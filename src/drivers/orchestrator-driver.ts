@@ -165,11 +165,12 @@ export class OrchestratorDriver {
   submit(
     request: ClientRequest,
     idempotencyKey?: string,
+    actor?: string,
   ): Promise<Result<RequestOutcome, RequestRefusal>> {
     if (this.#isClosed) return Promise.resolve(SHUTTING_DOWN);
     const ticket = this.#nextTicket++;
     const answer = this.#answers.wait(ticket);
-    this.#take({ type: 'requestReceived', ticket, request, idempotencyKey });
+    this.#take({ type: 'requestReceived', ticket, request, idempotencyKey, actor });
     return answer;
   }
 

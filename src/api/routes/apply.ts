@@ -10,6 +10,7 @@ import { topologyKind } from '../../core/kinds/topology/kind.ts';
 import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
 import type { ServiceSpec } from '../../core/model/service.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
+import { actorOf } from '../actor.ts';
 import { type Api, idempotencyKey, type RouteContext } from '../context.ts';
 import { errorBody, refusalError } from '../errors.ts';
 import {
@@ -48,7 +49,7 @@ export function applyRoutes(api: Api, context: RouteContext): void {
         const results =
           group.length > 1
             ? await applyTopologies(context, group, ownKey)
-            : [await apply(context, must(first, 'a resource'), ownKey)];
+            : [await apply(context, must(first, 'a resource'), ownKey, actorOf(request))];
         for (const [index, result] of results.entries())
           items.set(must(group[index], 'a resource'), result);
       }
@@ -113,13 +114,14 @@ async function apply(
   context: RouteContext,
   resource: Resource,
   key: string | undefined,
+  actor: string | undefined,
 ): Promise<ApplyResult> {
   const kind = ofResource(resource);
   const { metadata, spec } = resource;
   const result = { kind: kind.kind, name: metadata.name };
   const declaration = context.backend.seal(kind, { ...metadata, spec });
   const warning = context.backend.warningFor(kind, declaration) ?? undefined;
-  const outcome = await context.backend.submit(kind.applyRequest(declaration), key);
+  const outcome = await context.backend.submit(kind.applyRequest(declaration), key, actor);
   if (!outcome.ok)
     return { ...result, effect: 'refused', error: errorBody(refusalError(outcome.error)).error };
   const { effect } = outcome.value;

@@ -4,6 +4,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/node-use.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import { type ChildView, childViewSchema } from '../../core/model/views.ts';
+import { actorHeader } from '../actor.ts';
 import { forwardBelow, nodesBelow, splitBelow, TOLERANT_HEADER } from '../child-clusters.ts';
 import { type Api, callSignal, type RouteContext, submit } from '../context.ts';
 import {
@@ -261,7 +262,10 @@ async function forward(
       method: request.method,
       path: `/v1/${kind}s/${encodeURIComponent(below.rest)}${action}`,
       body: request.body ?? undefined,
-      headers: typeof key === 'string' ? { 'idempotency-key': key } : {},
+      headers: {
+        ...(typeof key === 'string' && { 'idempotency-key': key }),
+        ...actorHeader(request),
+      },
       signal: callSignal(reply, context.clock).signal,
     },
     below.child,

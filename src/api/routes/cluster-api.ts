@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
 import { CodedError } from '../../core/model/errors.ts';
 import { ROLE_HEADER } from '../access.ts';
+import { actorHeader } from '../actor.ts';
 import { callChild } from '../child-api.ts';
 import { type Api, callSignal, type RouteContext } from '../context.ts';
 import { sendStream } from '../streams.ts';
@@ -62,6 +63,7 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           path: `/v1/${pathBelow(request.raw.url ?? '')}`,
           headers: {
             ...pick(request.headers, FORWARDED_REQUEST_HEADERS),
+            ...actorHeader(request),
             [ROLE_HEADER]: request.role ?? 'viewer',
           },
           body: request.body as Readable | undefined,

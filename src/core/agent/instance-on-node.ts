@@ -137,10 +137,12 @@ export class InstanceOnNode {
     if (state !== 'STARTING' && state !== 'RUNNING') this.health = null;
     const isSame = state === before.state && changes.ready === before.ready;
     if (!isSame) this.users = null;
+    const reason = reportedReason(changes.reason ?? '');
     this.#report = {
       ...before,
       ...changes,
-      reason: reportedReason(changes.reason ?? ''),
+      ...(state === 'FAILED' && { lastFailure: { reason, atMs: nowMs } }),
+      reason,
       state,
       ready: changes.ready,
       usage: isSame ? before.usage : undefined,

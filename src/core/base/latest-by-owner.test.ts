@@ -39,3 +39,12 @@ it('keeps the latest items of each owner, and drops those of the owner with the 
     }),
   );
 });
+
+it('leaves a new owner its share, however many former owners there are', () => {
+  const latest = new LatestByOwner<string>(5, 3);
+  for (let i = 0; i < 100; i++) latest.push(`web-${i}`, `web-${i} stops`);
+  for (const item of ['placed', 'failed', 'running']) latest.push('shop', item);
+  expect(latest.of('shop')).toEqual(['placed', 'failed', 'running']);
+  for (let i = 0; i < 100; i++) latest.push('shop', `failed ${i}`);
+  expect(latest.all()).toContain('web-99 stops');
+});

@@ -1,26 +1,36 @@
 /**
  * Keeps the latest items of several owners, up to `capacity` in total. When it is full, the owner
  * with the most items loses its oldest one, so an owner with many items displaces only its own.
+ * If no owner has more than `share` items, the owner that has been silent for the longest time
+ * loses one. Otherwise many former owners would leave each new owner a single item.
  */
 export class LatestByOwner<T> {
   readonly #capacity: number;
-  /** The items of each owner, oldest first. */
+  readonly #share: number;
+  /** The items of each owner, oldest first. The owners are in the order of their last push. */
   readonly #items = new Map<string, T[]>();
   /** The owners with 0, 1, 2 ... items. The last set is not empty, unless it is the only one. */
   readonly #owners: Set<string>[] = [new Set()];
   #length = 0;
 
-  constructor(capacity: number) {
+  constructor(capacity: number, share = 0) {
     this.#capacity = capacity;
+    this.#share = share;
   }
 
   push(owner: string, item: T): void {
     const own = this.#items.get(owner) ?? [];
     own.push(item);
+    this.#items.delete(owner);
     this.#items.set(owner, own);
     this.#countChanged(owner, own.length - 1, own.length);
     if (this.#length === this.#capacity) this.#dropOne();
     else this.#length++;
+  }
+
+  /** Oldest first. */
+  of(owner: string): readonly T[] {
+    return this.#items.get(owner) ?? [];
   }
 
   /** All items, in no particular order. */
@@ -29,7 +39,8 @@ export class LatestByOwner<T> {
   }
 
   #dropOne(): void {
-    for (const owner of this.#owners.at(-1) ?? []) {
+    const most = this.#owners.length - 1;
+    for (const owner of most > this.#share ? (this.#owners[most] ?? []) : this.#items.keys()) {
       const own = this.#items.get(owner) ?? [];
       own.shift();
       this.#countChanged(owner, own.length + 1, own.length);

@@ -10,6 +10,7 @@ import { connectionLimits } from './connection-limits.ts';
 import { etcdLimits } from './etcd-limits.ts';
 import { formationLimits } from './formation-limits.ts';
 import { gossipLimits } from './gossip-limits.ts';
+import { logLimits } from './log-limits.ts';
 import { taskLimits } from './task-limits.ts';
 import { userLimits } from './user-limits.ts';
 
@@ -199,8 +200,7 @@ export const limits = {
   softwareLength: 256,
   /** Names of nodes in a summary. Protects the size of reports to the parent. */
   summaryNodes: 512,
-  /** Events that an orchestrator keeps for `tendril events`. Protects its memory. */
-  events: 2_000,
+  ...logLimits,
   /**
    * Placement decisions that every replica keeps. Protects the size of snapshots: this many take
    * about a megabyte, and cover hours in an ordinary cluster.
@@ -312,12 +312,6 @@ export const limits = {
    * Hundreds of assignments with inline scripts fit.
    */
   documentBytes: 64 * 1024 * 1024,
-  /** One log file of an instance, which has two. Protects the node's disk. */
-  instanceLogBytes: 5 * 1024 * 1024,
-  /** Removed instances whose output a node keeps, the last ones. Protects the node's disk. */
-  removedOutputs: 32,
-  /** The end of an output that is kept then. Protects the node's disk and memory. */
-  outputTailBytes: 64 * 1024,
   /** Short requests to the container engine at once. Protects small machines. */
   engineConnections: 8,
   /**

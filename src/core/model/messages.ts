@@ -57,12 +57,17 @@ export function endpointOf(
   return { name, address: reach === 'network' ? address : '127.0.0.1', port };
 }
 
+const reason = z.string().check(z.maxLength(limits.reasonLength), printable);
+
+/** Why a run of an instance has ended or did not start, and when, on the clock of its node. */
+export const failureSchema = z.strictObject({ reason, atMs: z.number().check(z.minimum(0)) });
+
 /** The observed state of an instance, from the child that runs it. */
 export const instanceReportSchema = z.strictObject({
   id: instanceId,
   state: z.enum(INSTANCE_STATES),
   /** The reason for the state, for a person to read; may be empty. */
-  reason: z.string().check(z.maxLength(limits.reasonLength), printable),
+  reason,
   /** The path from the child to the node that runs it: empty for a node, `n2` for a cluster. */
   node: z.string().check(z.maxLength(limits.nodePathLength), printable),
   endpoints: z.array(endpointSchema).check(z.maxLength(limits.ports)),
@@ -70,6 +75,8 @@ export const instanceReportSchema = z.strictObject({
   /** When this state began, on the child's clock. */
   sinceMs: z.number(),
   exitCode: z.nullable(z.int()),
+  /** It stays in the report after a restart of the instance. Older parents do not know it. */
+  lastFailure: z.optional(failureSchema),
   /** Set while a RUNNING instance fails its readiness check. Older parents do not know it. */
   ready: z.optional(z.literal(false)),
   /**

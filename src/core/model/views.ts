@@ -5,7 +5,7 @@
 import * as z from 'zod/mini';
 import { INSTANCE_STATES } from './instance-state.ts';
 import { labelsSchema } from './labels.ts';
-import { endpointSchema } from './messages.ts';
+import { endpointSchema, failureSchema } from './messages.ts';
 import { nodeUseSchema } from './node-use.ts';
 import { groupViewSchema } from './replicas.ts';
 import { nameSchema, serviceSpecSchema } from './service.ts';
@@ -102,6 +102,8 @@ export const instanceViewSchema = z.strictObject({
   endpoints: z.array(endpointSchema),
   restarts: z.int(),
   exitCode: z.nullable(z.int()),
+  /** Missing: it has not failed since tendril started on its node. */
+  lastFailure: z.optional(failureSchema),
   createdAtMs: z.number(),
   sinceMs: z.number(),
   /** The instance that it replaces after an update, a migration or a loss. */
@@ -172,6 +174,9 @@ export const eventViewSchema = z.strictObject({
   message: z.string(),
 });
 export type EventView = z.output<typeof eventViewSchema>;
+
+/** The beginning of the event that says why an instance was told to stop. */
+export const STOP_EVENT = 'stops: ';
 
 export const tokenViewSchema = z.strictObject({
   id: z.string(),

@@ -13,6 +13,7 @@ import {
 } from './apply-users.ts';
 import type { Changes } from './changes.ts';
 import type { Decision } from './commands.ts';
+import { noteStop } from './instance-events.ts';
 import { describeTarget, type InstanceRecord, type MigrationTarget } from './records.ts';
 import { adoptInstance, finishService } from './services.ts';
 import type { OrchestratorState } from './state.ts';
@@ -101,10 +102,11 @@ function changeInstance(
     case 'stop':
       if (instance.leaving !== null && !isHurried(instance, decision)) return;
       if (decision.leaving === 'idle' && isNeeded(state, instance)) return;
+      noteStop(state, instance, decision.leaving, changes);
       leaveVolumes(state, instance, false);
       instance.leaving = decision.leaving;
       redirectUsers(state, instance);
-      if (decision.leaving === 'idle') endIdle(state, instance, changes);
+      if (decision.leaving === 'idle') endIdle(state, instance);
       removeFromDesiredState(state, instance, changes, decision);
       break;
     case 'forget':
@@ -152,11 +154,9 @@ function isHurried({ leaving }: InstanceRecord, decision: Decision): boolean {
 }
 
 /** The service wants one instance less. */
-function endIdle(state: OrchestratorState, instance: InstanceRecord, changes: Changes): void {
+function endIdle(state: OrchestratorState, instance: InstanceRecord): void {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
-  if (service.deleting) return;
-  service.replicas -= 1;
-  changes.event(`instance/${instance.id}`, 'ends: it has had no users');
+  if (!service.deleting) service.replicas -= 1;
 }
 
 function moveProblem(state: OrchestratorState, moved: string, target: MigrationTarget): string {

@@ -37,7 +37,8 @@ export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand
   // Decisions about versions are made only for services that have them.
   const hasVersions =
     command.type === 'decide' || (command.type === 'request' && command.hasVersions === true);
-  const changes = new Changes({ hasVersions });
+  const actor = command.type === 'request' ? command.actor : undefined;
+  const changes = new Changes({ hasVersions, actor });
   applyCommand(state, command, atMs, changes);
   return changes;
 }

@@ -36,6 +36,8 @@ export interface AppliedChanges {
 export class Changes {
   /** Whether every replica can store the versions of services. */
   readonly hasVersions: boolean;
+  /** The sender of the request, for example `token k3x9`. Undefined: no user has sent it. */
+  readonly actor: string | undefined;
   answer: RequestAnswer | null = null;
   readonly changedServices = new Set<string>();
   readonly changedInstances = new Set<string>();
@@ -50,11 +52,19 @@ export class Changes {
   groupChanged = false;
   readonly events: NewEvent[] = [];
 
-  constructor({ hasVersions = false } = {}) {
+  constructor({
+    hasVersions = false,
+    actor,
+  }: Partial<Pick<Changes, 'hasVersions' | 'actor'>> = {}) {
     this.hasVersions = hasVersions;
+    this.actor = actor;
   }
 
   event(subject: string, message: string, level: 'info' | 'warning' = 'info'): void {
-    this.events.push({ subject, message, level });
+    this.events.push({ subject, message: withActor(message, this.actor), level });
   }
+}
+
+export function withActor(message: string, actor: string | undefined): string {
+  return actor === undefined ? message : `${message} (by ${actor})`;
 }

@@ -2,6 +2,7 @@
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits.ts';
 import { ok } from '../base/result.ts';
+import { STOP_EVENT } from '../model/views.ts';
 import { admit, findToken, storeToken } from './admission.ts';
 import { removeReplica, replicaNamed } from './apply-replicas.ts';
 import { addChild, renewChild, subjectOf } from './children.ts';
@@ -46,6 +47,7 @@ export const drainChild: RequestHandler<'drainChild'> = (state, { child, drainin
   if (!member) return refuseRequest('not_found', `node or cluster ${child}`);
   if (member.draining === draining) return ok({ effect: 'unchanged', name: child });
   member.draining = draining;
+  member.drainedBy = changes.actor;
   if (draining) member.cordoned = true;
   changes.changedChildren.add(child);
   for (const instance of state.instancesOn(child)) {
@@ -79,6 +81,8 @@ export const removeChild: RequestHandler<'removeChild'> = (state, { child }, cha
   for (const instance of state.instancesOn(child)) {
     // The instance may still run there. So its id is not used again: a successor replaces it.
     state.assign(instance, null);
+    if (instance.leaving === null)
+      changes.event(`instance/${instance.id}`, `${STOP_EVENT}${child} was removed`);
     instance.leaving ??= 'replaced';
     changes.changedInstances.add(instance.id);
     changes.changedServices.add(instance.service);

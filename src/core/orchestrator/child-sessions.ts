@@ -9,13 +9,7 @@ import { must } from '../base/assert.ts';
 import { hasFeature } from '../model/features.ts';
 import type { Formation } from '../model/formation.ts';
 import type { LabelChanges } from '../model/labels.ts';
-import type {
-  DesiredMessage,
-  Hello,
-  InstanceReport,
-  Report,
-  UpMessage,
-} from '../model/messages.ts';
+import type { DesiredMessage, Hello, Report, UpMessage } from '../model/messages.ts';
 import { isSameExceptLoad } from '../uplink/uplink-session.ts';
 import { formationFor, formationVersion } from './child-formations.ts';
 import { imageRetentionOf } from './cleanup.ts';
@@ -29,6 +23,7 @@ import {
   isSilent,
 } from './failure-detection.ts';
 import { noticeFullDisk } from './full-disk.ts';
+import { noteFailure, noteReport } from './instance-events.ts';
 import type { LeadershipRole } from './leadership-role.ts';
 import { NodeContentsSender } from './node-contents.ts';
 import { endSession, type ObservedChild } from './observed-child.ts';
@@ -80,6 +75,9 @@ export class ChildSessions {
       return;
     }
     noticeFullDisk(this.#context, member, link.summary, hello.summary);
+    for (const report of hello.instances)
+      if (isSameEpoch && state.instances.get(report.id)?.child === name)
+        noteFailure(this.#context, name, report, link.instances.get(report.id), true);
     observations.helloReceived(link, hello, isSameEpoch, nowMs);
     this.#context.published.closedAt(name, hello.published ?? []);
     this.contents.send(name); // first, because a new cluster waits for the answer
@@ -133,7 +131,8 @@ export class ChildSessions {
     )
       this.#context.emit({ type: 'reportToLeader' });
     for (const [index, instance] of report.changed.entries())
-      this.#instanceReported(name, instance, before[index]);
+      if (this.#instanceHeardOf(name, instance.id))
+        noteReport(this.#context, name, instance, before[index]);
     for (const id of report.gone) this.#instanceHeardOf(name, id);
     // Each child learns this with its own heartbeat, so not all at the same moment.
     if (
@@ -163,31 +162,6 @@ export class ChildSessions {
     for (const instance of state.instancesOn(child))
       if (instance.since > before && instance.since <= now)
         this.#instanceHeardOf(child, instance.id);
-  }
-
-  #instanceReported(child: string, report: InstanceReport, before?: InstanceReport): void {
-    const { id, node, reason, ready, restarts, state } = report;
-    if (!this.#instanceHeardOf(child, id)) return;
-    const subject = `instance/${id}`;
-    const where = node ? `${child}/${node}` : child;
-    // Each failed check of an instance that is not ready may have another reason.
-    const isKnown =
-      before?.state === state &&
-      before.ready === ready &&
-      before.restarts === restarts &&
-      before.node === node;
-    if (state === 'RUNNING' && !isKnown)
-      this.#context.addEvent({
-        level: reason === '' ? 'info' : 'warning',
-        subject,
-        message: `${ready === false ? 'not ready' : 'running'} on ${where}${reason === '' ? '' : `: ${reason}`}`,
-      });
-    if (state === 'FAILED' || state === 'REFUSED')
-      this.#context.addEvent({
-        level: 'warning',
-        subject,
-        message: `${state} on ${where}: ${reason}`,
-      });
   }
 
   /** Whether the child has this instance. Reports about instances of other children are ignored. */

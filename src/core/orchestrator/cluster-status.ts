@@ -234,6 +234,20 @@ function stateOfPlaces(
   };
 }
 
+/** Among the copies in all places. The reason names the copy and its node. */
+function newestFailure(
+  { key }: ServiceRecord,
+  context: ViewContext,
+): Pick<InstanceReport, 'lastFailure'> {
+  let lastFailure: InstanceReport['lastFailure'];
+  for (const copy of context.state.instancesOf(key)) {
+    const { atMs = 0, reason } = context.observations.reportOf(copy)?.lastFailure ?? {};
+    if (atMs > (lastFailure?.atMs ?? 0))
+      lastFailure = { atMs, reason: reportedReason(`${copy.id} on ${copy.child}: ${reason}`) };
+  }
+  return { lastFailure };
+}
+
 /**
  * The report about one instance of the parent: that of its best copy in this cluster. `settled`:
  * whether enough nodes have connected for the cluster to refuse it.
@@ -246,7 +260,8 @@ function upwardReport(
   const blank = { id: assignmentOf(service), node: '', endpoints: [], restarts: 0, exitCode: null };
   if (service.deleting) return { ...blank, state: 'STOPPING', reason: '' };
   const spec = must(service.specs.get(service.generation), 'present spec');
-  if (isForEachPlace(spec)) return { ...blank, ...stateOfPlaces(service, context) };
+  if (isForEachPlace(spec))
+    return { ...blank, ...stateOfPlaces(service, context), ...newestFailure(service, context) };
   const best = context.state
     .instancesOf(service.key)
     .filter((instance) => instance.leaving === null)
@@ -281,6 +296,7 @@ function upwardReport(
     endpoints: report?.endpoints ?? [],
     restarts: report?.restarts ?? 0,
     exitCode: report?.exitCode ?? null,
+    lastFailure: report?.lastFailure,
     ready: report?.ready,
     ...(spec.selfOrganising ? progressOfCopies(service, context) : {}),
   };

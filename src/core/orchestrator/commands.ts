@@ -116,6 +116,8 @@ export type Command =
       readonly type: 'request';
       readonly request: ClientRequest;
       readonly idempotencyKey?: string | undefined;
+      /** Its sender, for events. Older replicas ignore it. */
+      readonly actor?: string | undefined;
       /** Whether every replica has the feature `releases`, and so can store versions. */
       readonly hasVersions?: boolean | undefined;
     }

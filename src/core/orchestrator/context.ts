@@ -42,7 +42,7 @@ export class OrchestratorContext {
   nowMs = 0;
   /** When this replica began to observe its children. 0 before that. */
   observingSinceMs = 0;
-  readonly #events = new LatestByOwner<EventView>(limits.events);
+  readonly #events = new LatestByOwner<EventView>(limits.events, limits.eventsPerSubject);
   #nextEvent = 1;
   #effects: OrchestratorEffect[] = [];
 
@@ -55,6 +55,10 @@ export class OrchestratorContext {
     this.observations = new Observations((id) => this.state.instances.has(id));
     this.gossip = new ClusterGossip(this);
     this.published = new PublishedPorts(this);
+    for (const event of init.events ?? []) {
+      this.#events.push(event.subject, event);
+      this.#nextEvent = event.sequence + 1;
+    }
     this.feed.subscribe({
       serviceChanged: (key) => this.#viewChanged('service', key),
       serviceRemoved: (key) => {
@@ -109,6 +113,15 @@ export class OrchestratorContext {
     const event = { level, subject, message, sequence: this.#nextEvent++, atMs };
     this.#events.push(subject, event);
     this.emit({ type: 'happened', event });
+  }
+
+  /** For an entry of the log that is applied again after each restart. */
+  addOnce(events: readonly NewEvent[], atMs: number): void {
+    for (const event of events) if (!this.hasEvent(event, atMs)) this.addEvent(event, atMs);
+  }
+
+  hasEvent({ subject, message }: Omit<NewEvent, 'level'>, sinceMs: number): boolean {
+    return this.#events.of(subject).some((one) => one.message === message && one.atMs >= sinceMs);
   }
 
   eventsAfter(sequence: number): readonly EventView[] {

@@ -31,6 +31,7 @@ export type OrchestratorInput =
       readonly ticket: number;
       readonly request: ClientRequest;
       readonly idempotencyKey?: string | undefined;
+      readonly actor?: string | undefined;
     }
   | { readonly type: 'childMessageReceived'; readonly child: string; readonly message: UpMessage }
   | { readonly type: 'childLinkClosed'; readonly child: string }
@@ -109,6 +110,8 @@ export interface OrchestratorInit {
   readonly nextStart?: NextStart | undefined;
   /** Standing by default. */
   readonly leading?: LeadershipMode | undefined;
+  /** From before a restart, oldest first. */
+  readonly events?: readonly EventView[] | undefined;
   /** For the founder of a cluster of free nodes (ADR 0025). */
   readonly formation?: Formation | undefined;
   /** This replica, which founds the group. Undefined in tests that need no group. */

@@ -237,7 +237,7 @@ export class Orchestrator {
         this.#proposals.dropped(input.proposal, input.reason);
         return;
       case 'requestReceived':
-        this.#proposals.proposeRequest(input.ticket, input.request, input.idempotencyKey);
+        this.#proposals.proposeRequest(input);
         return;
       case 'childMessageReceived':
         this.#children.messageReceived(input.child, input.message);
@@ -306,8 +306,8 @@ export class Orchestrator {
 
   /** Replayed entries publish no events. Manual recovery does: it took place offline. */
   #publishEvents({ events }: AppliedChanges, { atMs, command }: LoggedCommand): void {
-    if (!this.#isReady && command.type !== 'recovered') return;
-    for (const event of events) this.#context.addEvent(event, this.#isReady ? undefined : atMs);
+    if (this.#isReady) for (const event of events) this.#context.addEvent(event);
+    else if (command.type === 'recovered') this.#context.addOnce(events, atMs);
   }
 
   #publishChanges(changes: AppliedChanges): void {

@@ -5,11 +5,13 @@
 import { must } from '../base/assert.ts';
 import { isEqual } from '../base/equal.ts';
 import { type Feature, featuresForRequest, hasFeature } from '../model/features.ts';
-import type { ClientRequest } from '../model/requests.ts';
 import type { RequestAnswer } from './changes.ts';
 import { type Command, encodeCommand } from './commands.ts';
 import type { OrchestratorContext } from './context.ts';
+import type { OrchestratorInput } from './contract.ts';
 import type { ParentSession } from './parent-session.ts';
+
+type ReceivedRequest = Extract<OrchestratorInput, { type: 'requestReceived' }>;
 
 /**
  * A replica that has lost the lead answers its clients after this time. A new leader tells it much
@@ -39,7 +41,7 @@ export class ProposalTracker {
     return proposal;
   }
 
-  proposeRequest(ticket: number, request: ClientRequest, idempotencyKey: string | undefined): void {
+  proposeRequest({ actor, idempotencyKey, request, ticket }: ReceivedRequest): void {
     for (const feature of featuresForRequest(request)) {
       const outdated = this.#replicasWithout(feature);
       if (outdated.length === 0) continue;
@@ -49,7 +51,7 @@ export class ProposalTracker {
       return;
     }
     const hasVersions = this.#replicasWithout('releases').length === 0;
-    const command = { type: 'request', request, idempotencyKey, hasVersions } as const;
+    const command = { type: 'request', request, idempotencyKey, actor, hasVersions } as const;
     this.#tickets.set(this.propose(command), ticket);
   }
 

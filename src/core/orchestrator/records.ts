@@ -51,6 +51,10 @@ export interface ServiceRecord {
   isUnused?: boolean | undefined;
   /** The idempotency key of the request that changed it last. */
   request?: string | undefined;
+  /** The senders of the last requests that stop instances, for the events of these instances. */
+  scaledBy?: string | undefined;
+  updatedBy?: string | undefined;
+  deletedBy?: string | undefined;
   /**
    * The last versions, oldest first. Missing if a replica without the feature `releases` may have
    * applied the last change, and for services of the parent. Then no update is taken back.
@@ -172,6 +176,7 @@ export interface InstanceRecord {
     readonly target: MigrationTarget;
     readonly deadlineMs: number;
     readonly request?: string | undefined;
+    readonly actor?: string | undefined;
   } | null;
   changedAtMs: number;
 }
@@ -186,6 +191,8 @@ export interface ChildState {
   record: ChildRecord;
   cordoned: boolean;
   draining: boolean;
+  /** The sender of the last request to drain it. */
+  drainedBy?: string | undefined;
   /** See node-labels.ts. */
   labels?: LabelChanges | undefined;
   /** Grows with each change of the child's desired state. */

@@ -76,7 +76,10 @@ export const applyService: RequestHandler<'applyService'> = (state, request, cha
   configsChanged(spec, changes);
   changeService(state, service, spec, atMs, changes);
   service.updatedAtMs = atMs;
-  if (scaled) changes.event(`service/${name}`, `scaled to ${replicas}`);
+  if (scaled) {
+    service.scaledBy = changes.actor;
+    changes.event(`service/${name}`, `scaled to ${replicas}`);
+  }
   return ok({ effect: 'changed', name });
 };
 
@@ -137,6 +140,7 @@ export const scaleService: RequestHandler<'scaleService'> = (
     return refuseRequest('limit_reached', `${limits.instances} instances in one orchestrator`);
   changes.event(`service/${name}`, `scaled from ${service.replicas} to ${replicas}`);
   service.replicas = replicas;
+  service.scaledBy = changes.actor;
   service.updatedAtMs = atMs;
   changes.changedServices.add(name);
   return ok({ effect: 'changed', name });
@@ -201,7 +205,7 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
     [target.cluster, target.node].includes(instance.child) &&
     (target.cluster === null || target.node === null);
   if (isThere) return stayThere(state, instance, changes);
-  state.setMove(instance, { target, deadlineMs: atMs + MOVE_TIMEOUT_MS });
+  state.setMove(instance, { target, deadlineMs: atMs + MOVE_TIMEOUT_MS, actor: changes.actor });
   changes.changedServices.add(instance.service);
   changes.changedInstances.add(instance.id);
   changes.event(`instance/${instance.id}`, `moves to ${describeTarget(target)}`);

@@ -137,6 +137,7 @@ export function adoptInstance(
 
 export function markDeleting(service: ServiceRecord, changes: Changes): void {
   service.deleting = true;
+  service.deletedBy = changes.actor;
   changes.changedServices.add(service.key);
   changes.event(`service/${service.key}`, 'is being deleted');
 }

@@ -27,6 +27,7 @@ interface NewVersion {
 export function addVersion(service: ServiceRecord, version: NewVersion, changes: Changes): void {
   if (changes.hasVersions) service.versions ??= [versionBefore(service)];
   service.generation += 1;
+  service.updatedBy = changes.actor;
   service.specs.set(service.generation, version.spec);
   service.declared = version.declared;
   noteVersion(service, version, changes);

@@ -119,6 +119,7 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
     endpoints: [...endpointsOf(instance, context)],
     restarts: report?.restarts ?? 0,
     exitCode: report?.exitCode ?? null,
+    lastFailure: report?.lastFailure,
     createdAtMs: instance.createdAtMs,
     sinceMs: Math.max(
       report?.sinceMs ?? 0,

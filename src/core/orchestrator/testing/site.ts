@@ -108,9 +108,13 @@ export class TestOrchestrator {
     this.versions.set(child, message.to);
   }
 
-  request(request: ClientRequest, idempotencyKey?: string): RequestAnswer | undefined {
+  request(
+    request: ClientRequest,
+    idempotencyKey?: string,
+    actor?: string,
+  ): RequestAnswer | undefined {
     this.#ticket += 1;
-    this.step({ type: 'requestReceived', ticket: this.#ticket, request, idempotencyKey });
+    this.step({ type: 'requestReceived', ticket: this.#ticket, request, idempotencyKey, actor });
     return this.answers.at(-1);
   }
 
