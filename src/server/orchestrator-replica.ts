@@ -5,6 +5,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { nextStart } from '../adapters/cron/next-start.ts';
+import { EventFile } from '../adapters/file-store/event-file.ts';
 import { MemoryDownlink } from '../adapters/memory/uplink.ts';
 import { EmbeddedBroker } from '../adapters/mqtt/embedded-broker.ts';
 import { ExternalDownlink } from '../adapters/mqtt/external-downlink.ts';
@@ -14,6 +15,7 @@ import { dialOptions } from '../adapters/tls/dial.ts';
 import { limits } from '../core/base/limits.ts';
 import type { Formation } from '../core/model/formation.ts';
 import { type ChildPeer, isMember } from '../core/model/membership.ts';
+import type { EventView } from '../core/model/views.ts';
 import { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import { closeAll } from '../drivers/close-all.ts';
 import { CombinedDownlink } from '../drivers/combined-downlink.ts';
@@ -70,7 +72,8 @@ export async function createReplica(
   const { clock, logger } = components;
   const { profile, onFailure } = init;
   const events = new ReplicaEvents();
-  const core = createCore(components, init);
+  const eventFile = new EventFile(init.directory, () => core.eventsAfter(0));
+  const core: Orchestrator = createCore(components, init, await eventFile.read());
   const group = await createGroup({ ...components, core, events }, init);
   const broker = profile.broker === undefined ? createBroker(core, logger) : null;
   const downlink = broker ?? createExternalDownlink(components, profile);
@@ -104,6 +107,7 @@ export async function createReplica(
     },
     core,
   );
+  driver.watch({ changed: () => undefined, happened: (event) => eventFile.add(event) });
   events.on('peersChanged', () => {
     if (profile.leadership === 'on-demand') driver.peersConnected(group.connected);
     events.emit('groupChanged');
@@ -119,7 +123,7 @@ export async function createReplica(
     ...{ events, core, group, driver, broker, localDownlink },
     uplinkCounters: downlink.counters,
     start: () => driver.start(),
-    stop: () => closeAll([() => group.close(), () => driver.close()]),
+    stop: () => closeAll([() => group.close(), () => driver.close(), () => eventFile.flush()]),
   };
 }
 
@@ -131,6 +135,7 @@ function votersOf(members: ReplicatedGroup['membership']): readonly string[] {
 function createCore(
   { identity: { publicKeyFingerprint }, positions }: OrchestratorReplicaComponents,
   { formation, profile, software }: OrchestratorReplicaInit,
+  events: readonly EventView[],
 ): Orchestrator {
   const { uid: id, name } = profile;
   const url = portUrl(profile, parseListen(profile.listen).port);
@@ -148,6 +153,7 @@ function createCore(
     positionOf: (network) => positions?.positionOf(network) ?? null,
     replica: { id, name, url, publicKeyFingerprint },
     formation,
+    events,
   });
 }
 

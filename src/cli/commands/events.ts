@@ -8,7 +8,7 @@ import { show } from './get.ts';
 export function register(program: Command, shell: Shell): void {
   const command = addOutputOption(program.command('events'), ['table', 'json', 'yaml'])
     .description(
-      'Shows recent events, oldest first. Events are lost when the orchestrator restarts.',
+      'Shows recent events, oldest first, also those from before a restart of the orchestrator.',
     )
     .option('-f, --follow', 'print new events until Ctrl-C');
   addExamples(

@@ -1,0 +1,81 @@
+/**
+ * Keeps the events of an orchestrator across its restarts, as one line of JSON each. Only a new
+ * event causes a write. Appends are not synced: they survive a crash of the program, but a power
+ * cut may cost the newest events.
+ */
+import { appendFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { SerialQueue } from '../../async/serial-queue.ts';
+import { limits } from '../../core/base/limits.ts';
+import { tolerant } from '../../core/model/compatibility.ts';
+import { type EventView, eventViewSchema } from '../../core/model/views.ts';
+import { readWhole, replaceFile } from './files.ts';
+
+const FILE = 'events.jsonl';
+
+export class EventFile {
+  readonly #directory: string;
+  /** All events that the orchestrator still has, oldest first. */
+  readonly #present: () => readonly EventView[];
+  readonly #queue = new SerialQueue();
+  #unwritten: EventView[] = [];
+  #lines = 0;
+  /** The file may end within a line, or lack events. The next write replaces it. */
+  #isDamaged = false;
+
+  constructor(directory: string, present: () => readonly EventView[]) {
+    this.#directory = directory;
+    this.#present = present;
+  }
+
+  /** Oldest first. Skips damaged lines, because an orchestrator can start without its events. */
+  async read(): Promise<readonly EventView[]> {
+    const content = await readWhole(join(this.#directory, FILE), limits.documentBytes).catch(() => {
+      this.#isDamaged = true;
+      return null;
+    });
+    const lines = new TextDecoder().decode(content ?? undefined).split('\n');
+    if (lines.pop() !== '') this.#isDamaged = true;
+    this.#lines = lines.length;
+    return lines.flatMap(parseLine);
+  }
+
+  /** Events that arrive during a write go into the next write together. */
+  add(event: EventView): void {
+    if (this.#unwritten.push(event) === 1) void this.#queue.run(() => this.#write());
+  }
+
+  /** Resolves when all added events are written. */
+  flush(): Promise<void> {
+    return this.#queue.run(async () => undefined);
+  }
+
+  async #write(): Promise<void> {
+    const added = this.#unwritten;
+    this.#unwritten = [];
+    this.#lines += added.length;
+    try {
+      if (this.#isDamaged || this.#lines > limits.storedEvents) {
+        const events = this.#present();
+        this.#lines = events.length;
+        await replaceFile(this.#directory, FILE, formatLines(events));
+      } else await appendFile(join(this.#directory, FILE), formatLines(added), { mode: 0o600 });
+      this.#isDamaged = false;
+    } catch {
+      // Probably the disk is full. The events are still in memory.
+      this.#isDamaged = true;
+    }
+  }
+}
+
+function formatLines(events: readonly EventView[]): Uint8Array {
+  return Buffer.from(events.map((event) => `${JSON.stringify(event)}\n`).join(''));
+}
+
+function parseLine(line: string): readonly EventView[] {
+  try {
+    return [tolerant(eventViewSchema).parse(JSON.parse(line))];
+  } catch {
+    return [];
+  }
+}
