@@ -129,11 +129,16 @@ export function nameOf(kind: KindName, text: string): string {
     : text;
 }
 
+/** Whether the parent has assigned the service to this cluster. */
+export function isOfParent(service: string): boolean {
+  return service.startsWith('parent:');
+}
+
 /** The name of a service that can be changed here. Throws if the parent owns the service. */
 export function ownService(text: string): string {
   checkPrefix(text, ['service']);
   const name = nameOf('service', text);
-  if (name.startsWith('parent:'))
+  if (isOfParent(name))
     throw new CodedError('conflict', `the parent owns service ${name}; change it there`);
   return name;
 }

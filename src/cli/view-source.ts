@@ -40,7 +40,7 @@ import { writtenResource } from './written-service.ts';
 /** One view, with all forms of output. */
 export interface ViewEntry {
   readonly name: string;
-  readonly view: unknown;
+  readonly view: object;
   /** A selector matches if one of these matches. A cluster has several, one for each group. */
   readonly labels: readonly Labels[];
   /** For an instance: its service, whose labels it has. For a run: its task. */
@@ -86,7 +86,7 @@ interface ViewDefinition<V> {
   readonly ofChange: (change: ViewChange) => V | 'gone' | null;
 }
 
-function sourceOf<V>(definition: ViewDefinition<V>): ViewSource {
+function sourceOf<V extends object>(definition: ViewDefinition<V>): ViewSource {
   const entry = (view: V): ViewEntry => ({
     name: definition.name(view),
     view,

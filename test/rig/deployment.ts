@@ -323,7 +323,7 @@ export class Deployment {
 
   /** Address and token of this orchestrator, from its context. */
   async target(orchestrator: string): Promise<OrchestratorTarget> {
-    return { ...(await this.#context(orchestrator)), origin: 'test' };
+    return { ...(await this.#context(orchestrator)), origin: 'test', cluster: [] };
   }
 
   async #context(orchestrator: string): Promise<Context> {

@@ -30,6 +30,7 @@ import {
   type ServerCertificate,
 } from './exchange.ts';
 import { Failure, StreamBroken } from './failures.ts';
+import { checkWhileQuiet } from './quiet-stream.ts';
 
 export interface TransportOptions {
   /** The time for a request with all its retries. */
@@ -58,12 +59,6 @@ const CONNECT_TIMEOUT_MS = 5_000;
 const ANSWER_TIMEOUT_MS = 30_000;
 /** With several replicas, a shorter one: the silent replica may have lost power. */
 const ANSWER_TIMEOUT_OF_SEVERAL_MS = 5_000;
-
-/** After this time without data on a stream, the client checks the health of the replica. */
-const QUIET_STREAM_MS = 3_000;
-const HEALTH_TIMEOUT_MS = 3_000;
-/** Keeps the connection open in NAT routers. */
-const KEEPALIVE_MS = 30_000;
 
 /** The answers while there is no leader. */
 const LEADERLESS: readonly ErrorCode[] = ['not_leading', 'no_quorum'];
@@ -119,10 +114,25 @@ export class ApiTransport {
     return this.#target.cluster ?? [];
   }
 
+  /** The beginning of a command for this cluster, for hints. */
+  get program(): string {
+    const path = this.cluster.slice(this.#target.contextLevels).join('/');
+    return path === '' ? 'tendril' : `tendril --cluster ${path}`;
+  }
+
   /** For messages: the server, or the cluster that it forwards to. */
   get destination(): string {
     const { cluster, server } = this;
     return cluster.length === 0 ? server : `${cluster.join('/')} through ${server}`;
+  }
+
+  /** A transport to another cluster of the same server. It ends with this one at the latest. */
+  toCluster(cluster: ClusterPath, options = this.#options): ApiTransport {
+    return new ApiTransport(
+      { ...this.#target, servers: this.#known, cluster },
+      this.ended,
+      options,
+    );
   }
 
   get certificate(): ServerCertificate | null {
@@ -200,7 +210,7 @@ export class ApiTransport {
         response.setTimeout(3 * limits.streamHeartbeatMs, () =>
           response?.destroy(new Error('silent')),
         );
-      stopChecks = this.#checkHealth(response, at);
+      stopChecks = checkWhileQuiet(this.#exchange, at, response);
       for await (const chunk of response) yield chunk as Buffer;
     } catch (error) {
       if (error instanceof CodedError || error instanceof Exit) throw error;
@@ -209,42 +219,6 @@ export class ApiTransport {
     } finally {
       stopChecks();
       response?.destroy();
-    }
-  }
-
-  /** Ends a quiet stream if its replica does not answer a health check either. */
-  #checkHealth(response: IncomingMessage, server: string): () => void {
-    const { socket } = response;
-    socket.setKeepAlive(true, KEEPALIVE_MS);
-    let received = socket.bytesRead;
-    let timer: NodeJS.Timeout;
-    const checkLater = () => {
-      timer = setTimeout(() => {
-        const isQuiet = socket.bytesRead === received;
-        received = socket.bytesRead;
-        if (isQuiet)
-          void this.#isHealthy(server).then((isHealthy) =>
-            isHealthy ? checkLater() : response.destroy(new Error('silent')),
-          );
-        else checkLater();
-      }, QUIET_STREAM_MS);
-    };
-    checkLater();
-    return () => clearTimeout(timer);
-  }
-
-  async #isHealthy(server: string): Promise<boolean> {
-    try {
-      await this.#exchange.json(
-        server,
-        'GET',
-        '/v1/health',
-        {},
-        { connectMs: HEALTH_TIMEOUT_MS, answerMs: HEALTH_TIMEOUT_MS },
-      );
-      return true;
-    } catch (error) {
-      return error instanceof Failure && error.kind === 'refused';
     }
   }
 

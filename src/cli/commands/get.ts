@@ -7,6 +7,7 @@ import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { withClient } from '../connect.ts';
 import {
+  isOfParent,
   KINDS,
   type KindName,
   kindNames,
@@ -27,6 +28,8 @@ export interface GetFlags {
   readonly selector?: Selector;
   readonly service?: string | undefined;
   readonly watch?: boolean;
+  readonly allClusters?: boolean;
+  readonly requestTimeout?: number;
   /** false: `--no-headers`. */
   readonly headers?: boolean;
 }
@@ -45,16 +48,19 @@ export function register(program: Command, shell: Shell): void {
       selectorOption,
     )
     .option('--service <name>', 'show only the instances of this service')
+    .option('-A, --all-clusters', 'also list what the clusters below have declared themselves')
     .option('-w, --watch', 'print each change until Ctrl-C')
     .option('--no-headers', 'print the table without its first line');
   addExamples(
     command,
     'tendril get services',
+    'tendril get services -A',
     'tendril get instances --service web -w',
     'tendril get nodes -o wide -l site=north',
     'tendril get service web -o yaml > web.yaml',
     "tendril get instances -o json | jq -r '.items[].node'",
-  ).action(async (kind: string, names: string[], flags: GetFlags, called: Command) => {
+  ).action(async (kind: string, names: string[], _flags: unknown, called: Command) => {
+    const flags = called.optsWithGlobals<GetFlags>();
     const references = parseReferences([kind, ...names], KINDS);
     const kinds = new Set(references.map((reference) => reference.kind));
     const chosen = references[0]?.kind ?? parseKind(kind);
@@ -88,21 +94,66 @@ export async function show(
     throw new CodedError('invalid_request', '--service works only with `get instances`');
   if (flags.selector && (kind === 'token' || kind === 'event'))
     throw new CodedError('invalid_request', `a ${kind} has no labels`);
-  const matches = await filterOf(client, kind, names, service, flags.selector);
-  if (flags.watch) return watch(shell, client, source, matches, flags, kind);
+  const filterAt = (at: ApiClient) => filterOf(at, kind, names, service, flags.selector);
+  // The list of nodes always has those of all clusters.
+  const isOfAll = flags.allClusters === true && kind !== 'node';
+  if (flags.allClusters && (flags.watch || flags.output === 'yaml' || flags.output === 'name'))
+    throw new CodedError(
+      'invalid_request',
+      '--all-clusters prints a table or JSON, once; for -w, -o yaml and -o name use --cluster NAME',
+    );
+  if (flags.watch) return watch(shell, client, source, await filterAt(client), flags, kind);
 
   const notes: string[] = [];
-  let entries = (await source.load(client, names, service, notes)).filter(matches);
+  const loadAt = async (at: ApiClient, only: readonly string[]) =>
+    (await source.load(at, only, service, notes)).filter(await filterAt(at));
+  let entries = isOfAll
+    ? await loadEverywhere(client, (at) => loadAt(at, []), flags, notes)
+    : await loadAt(client, names);
   if (isTable(flags.output) && entries.length > ROWS_MAX) {
     notes.push(`${entries.length - ROWS_MAX} others are not shown; -o json shows all`);
     entries = entries.slice(0, ROWS_MAX);
   }
-  shell.stdout.write(await formatEntries(shell, source, kind, entries, names.length === 1, flags));
+  const isSingle = names.length === 1 && !isOfAll;
+  shell.stdout.write(await formatEntries(shell, source, kind, entries, isSingle, flags));
   if (entries.length === 0 && isTable(flags.output))
-    shell.stderr.write(
-      `There are no ${pluralOf(kind)}${flags.selector ? ' with these labels' : ''}.\n`,
-    );
+    shell.stderr.write(`There are no ${pluralOf(kind)}${filterText(names, flags)}.\n`);
   for (const note of notes) shell.stderr.write(`warning: ${printable(note)}\n`);
+}
+
+function filterText(names: readonly string[], { selector }: GetFlags): string {
+  if (selector) return ' with these labels';
+  return names.length > 0 ? ` named ${names.join(' or ')}` : '';
+}
+
+async function loadEverywhere(
+  client: ApiClient,
+  load: (client: ApiClient) => Promise<readonly ViewEntry[]>,
+  { requestTimeout }: GetFlags,
+  notes: string[],
+): Promise<ViewEntry[]> {
+  const { askAllClusters } = await import('../all-clusters.ts');
+  const { answers, unanswered } = await askAllClusters(client, load, requestTimeout);
+  for (const { cluster, reason } of unanswered)
+    notes.push(`cluster ${cluster} is missing: ${reason}`);
+  return answers.flatMap(({ answer, cluster }) =>
+    answer
+      // The parent lists these itself.
+      .filter(({ name, service }) => cluster === '' || !isOfParent(service ?? name))
+      .map((entry) => withCluster(entry, cluster)),
+  );
+}
+
+/** Adds the cluster as the first column, and as a field of the view. */
+function withCluster(entry: ViewEntry, cluster: string): ViewEntry {
+  return {
+    ...entry,
+    view: { ...entry.view, cluster },
+    grid: (context) => {
+      const { head, rows } = entry.grid(context);
+      return { head: ['CLUSTER', ...head], rows: rows.map((row) => [cluster, ...row]) };
+    },
+  };
 }
 
 type Matches = (entry: ViewEntry) => boolean;
@@ -185,7 +236,7 @@ function gridOfEntries(
   context: CellContext,
 ): Grid {
   return {
-    head: source.head(context).head,
+    head: (entries[0]?.grid(context) ?? source.head(context)).head,
     rows: entries.flatMap((entry) => entry.grid(context).rows),
   };
 }

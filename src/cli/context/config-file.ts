@@ -12,20 +12,25 @@ import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { validate } from '../../core/model/validation.ts';
+import { CLUSTER_PATH_HINT, isClusterPath } from './cluster-path.ts';
 
 /** `https://host:port`. */
 const serverSchema = z
   .string()
   .check(z.regex(/^https:\/\//, 'expected https://HOST:PORT'), z.maxLength(limits.addressLength));
 
+export const CONTEXT_NAME_LENGTH = 128;
+
 const contextSchema = z.strictObject({
-  name: z.string().check(z.minLength(1), z.maxLength(128)),
+  name: z.string().check(z.minLength(1), z.maxLength(CONTEXT_NAME_LENGTH)),
   /** The first address that the user or `tendril up` gave. */
   server: serverSchema,
   /** Addresses of the replicas; the one that answered last is the first. Commands update it. */
   servers: z.optional(
     z.array(serverSchema).check(z.minLength(1), z.maxLength(limits.orchestratorAddresses + 1)),
   ),
+  /** The server forwards the commands to this cluster. */
+  cluster: z.optional(z.string().check(z.refine(isClusterPath, CLUSTER_PATH_HINT))),
   token: z.string().check(z.maxLength(512)),
   /** The CA that issued the certificate of the server. */
   caPem: z

@@ -33,6 +33,8 @@ export interface OrchestratorTarget {
   readonly caPem: string | null;
   /** The server forwards each request to this cluster. */
   readonly cluster?: ClusterPath | undefined;
+  /** How many of its first names come from the context. */
+  readonly contextLevels?: number | undefined;
 }
 
 /** Throws `no_context`, `invalid_config`, `invalid_request`. */
@@ -60,6 +62,7 @@ export async function chooseTarget(
       : `context ${context?.name}`;
   const code = server === undefined ? 'invalid_config' : 'invalid_request';
   const checked = (text: string) => checkServer(text, origin, code);
+  const ofContext = server === undefined ? checkCluster(context?.cluster) : [];
   return {
     origin,
     server: checked(chosenServer),
@@ -69,7 +72,8 @@ export async function chooseTarget(
     }),
     token: token ?? context?.token ?? '',
     caPem: ca !== undefined ? await readCa(shell.cwd, ca) : (context?.caPem ?? null),
-    cluster,
+    cluster: [...ofContext, ...cluster],
+    contextLevels: ofContext.length,
   };
 }
 

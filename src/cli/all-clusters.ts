@@ -1,0 +1,80 @@
+/**
+ * Asks an orchestrator and all clusters below it, at any depth. The command line does this itself
+ * over the route of `--cluster`, so it works for each kind and with clusters of each release.
+ */
+import { CodedError } from '../core/model/errors.ts';
+import { type ChildView, isConnected } from '../core/model/views.ts';
+import type { ApiClient } from './api/api-client.ts';
+import { inCluster } from './api/in-cluster.ts';
+import { isClusterPath } from './context/cluster-path.ts';
+
+/** Each has two requests under way, and one token may have `limits.openStreamsPerToken`. */
+const CLUSTERS_AT_ONCE = 24;
+/** Unless the user gives `--request-timeout`. */
+const ANSWER_TIMEOUT_MS = 5_000;
+
+export interface ClusterAnswers<T> {
+  /** By path. The first one, with an empty path, is that of the orchestrator itself. */
+  readonly answers: readonly { readonly cluster: string; readonly answer: T }[];
+  readonly unanswered: readonly { readonly cluster: string; readonly reason: string }[];
+}
+
+/** Rejects only if the orchestrator itself fails. */
+export async function askAllClusters<T>(
+  client: ApiClient,
+  ask: (client: ApiClient) => Promise<T>,
+  timeoutMs = ANSWER_TIMEOUT_MS,
+): Promise<ClusterAnswers<T>> {
+  const answers: { cluster: string; answer: T }[] = [];
+  const unanswered: { cluster: string; reason: string }[] = [];
+  const waiting: string[] = [];
+  const visit = async (cluster: string, at: ApiClient) => {
+    const [answer, children] = await Promise.all([ask(at), at.clusters()]);
+    answers.push({ cluster, answer });
+    for (const child of children) {
+      const path = cluster === '' ? child.name : `${cluster}/${child.name}`;
+      const reason = obstacleTo(path, child);
+      if (reason === null) waiting.push(path);
+      else unanswered.push({ cluster: path, reason });
+    }
+  };
+  const visitBelow = async (cluster: string) => {
+    const path = [...client.transport.cluster, ...cluster.split('/')];
+    let isLate = false;
+    const visitInTime = (at: ApiClient) => {
+      const timer = setTimeout(() => {
+        isLate = true;
+        void at.close();
+      }, timeoutMs);
+      return visit(cluster, at).finally(() => clearTimeout(timer));
+    };
+    try {
+      await inCluster(client, path, visitInTime, {});
+    } catch (error) {
+      if (isLate) unanswered.push({ cluster, reason: `no answer within ${timeoutMs / 1000} s` });
+      else if (error instanceof CodedError) unanswered.push({ cluster, reason: error.message });
+      else throw error;
+    }
+  };
+
+  await visit('', client);
+  const running = new Set<Promise<void>>();
+  while (waiting.length > 0 || running.size > 0) {
+    for (const cluster of waiting.splice(0, CLUSTERS_AT_ONCE - running.size)) {
+      const request = visitBelow(cluster).finally(() => running.delete(request));
+      running.add(request);
+    }
+    await Promise.race(running);
+  }
+  return { answers: answers.sort(byCluster), unanswered: unanswered.sort(byCluster) };
+}
+
+function obstacleTo(path: string, child: ChildView): string | null {
+  // This also ends the search if a cluster reports an endless chain of clusters.
+  if (!isClusterPath(path)) return 'its path is too long or not valid';
+  return isConnected(child) ? null : `it is ${child.state}`;
+}
+
+function byCluster(a: { readonly cluster: string }, b: { readonly cluster: string }): number {
+  return a.cluster.localeCompare(b.cluster, 'en', { numeric: true });
+}

@@ -1,0 +1,50 @@
+/** Finds out whether a stream is only quiet, or its replica has lost power. */
+import type { IncomingMessage } from 'node:http';
+import type { Exchange } from './exchange.ts';
+import { Failure } from './failures.ts';
+
+/** After this time without data on a stream, the client checks the health of the replica. */
+const QUIET_STREAM_MS = 3_000;
+const HEALTH_TIMEOUT_MS = 3_000;
+/** Keeps the connection open in NAT routers. */
+const KEEPALIVE_MS = 30_000;
+
+/** Ends a quiet stream if its replica does not answer a health check either. Returns `stop`. */
+export function checkWhileQuiet(
+  exchange: Exchange,
+  server: string,
+  response: IncomingMessage,
+): () => void {
+  const { socket } = response;
+  socket.setKeepAlive(true, KEEPALIVE_MS);
+  let received = socket.bytesRead;
+  let timer: NodeJS.Timeout;
+  const checkLater = () => {
+    timer = setTimeout(() => {
+      const isQuiet = socket.bytesRead === received;
+      received = socket.bytesRead;
+      if (isQuiet)
+        void answersHealthCheck(exchange, server).then((isHealthy) =>
+          isHealthy ? checkLater() : response.destroy(new Error('silent')),
+        );
+      else checkLater();
+    }, QUIET_STREAM_MS);
+  };
+  checkLater();
+  return () => clearTimeout(timer);
+}
+
+async function answersHealthCheck(exchange: Exchange, server: string): Promise<boolean> {
+  try {
+    await exchange.json(
+      server,
+      'GET',
+      '/v1/health',
+      {},
+      { connectMs: HEALTH_TIMEOUT_MS, answerMs: HEALTH_TIMEOUT_MS },
+    );
+    return true;
+  } catch (error) {
+    return error instanceof Failure && error.kind === 'refused';
+  }
+}
