@@ -187,7 +187,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'context',
     group: 'Command line:',
-    summary: 'list and select orchestrators',
+    summary: 'list, add and select orchestrators',
     load: () => import('./commands/context.ts'),
   },
   {

@@ -6,7 +6,7 @@ import type { Argument, Command, Option } from 'commander';
 import { ApiClient } from './api/api-client.ts';
 import { ApiTransport } from './api/transport.ts';
 import { loadConfig } from './context/config-file.ts';
-import { chooseTarget } from './context/target.ts';
+import { type ConnectionFlags, chooseTarget } from './context/target.ts';
 import { DESCRIBABLE, KINDS, type KindName, parseKind, pluralOf } from './kinds.ts';
 import type { Shell } from './shell.ts';
 import { viewSource } from './view-source.ts';
@@ -26,6 +26,7 @@ export async function complete(
   let open: Option | undefined;
   for (const word of words.slice(0, -1)) {
     if (open) {
+      if (program.options.includes(open)) program.setOptionValue(open.attributeName(), word);
       open = undefined;
       continue;
     }
@@ -41,7 +42,7 @@ export async function complete(
     else values.push(word);
   }
   const candidates = open
-    ? await ofOption(shell, open)
+    ? await ofOption(shell, program, open)
     : await ofPosition(shell, command, values, written);
   return candidates.filter((candidate) => candidate.startsWith(written));
 }
@@ -50,13 +51,14 @@ function optionsOf(command: Command): readonly Option[] {
   return command.parent ? [...command.options, ...optionsOf(command.parent)] : command.options;
 }
 
-async function ofOption(shell: Shell, option: Option): Promise<string[]> {
+async function ofOption(shell: Shell, command: Command, option: Option): Promise<string[]> {
   if (option.argChoices) return option.argChoices;
   if (option.long === '--context')
     return (await loadConfig(shell)).contexts.map((context) => context.name);
-  if (option.long === '--service') return names(shell, 'service');
+  if (option.long === '--service') return names(shell, command, 'service');
+  if (option.long === '--cluster') return names(shell, command, 'cluster');
   if (option.long === '--to')
-    return [...(await names(shell, 'node')), ...(await names(shell, 'cluster'))];
+    return [...(await names(shell, command, 'node')), ...(await names(shell, command, 'cluster'))];
   return [];
 }
 
@@ -87,31 +89,36 @@ async function ofArgument(
 ): Promise<string[]> {
   if (argument.argChoices) return argument.argChoices;
   const group = command.parent?.name();
-  if (group === 'node' || group === 'cluster' || group === 'token') return names(shell, group);
+  if (group === 'node' || group === 'cluster' || group === 'token')
+    return names(shell, command, group);
   if (group === 'context') return (await loadConfig(shell)).contexts.map((context) => context.name);
   switch (argument.name()) {
     case 'kind':
       if (command.name() === 'delete') return ['service'];
       return (command.name() === 'describe' ? DESCRIBABLE : KINDS).map(pluralOf);
     case 'names':
-      return names(shell, parseKind(values[0] ?? ''));
+      return names(shell, command, parseKind(values[0] ?? ''));
     case 'service':
-      return names(shell, 'service');
+      return names(shell, command, 'service');
     case 'instance':
-      return names(shell, 'instance');
+      return names(shell, command, 'instance');
     case 'name':
-      return [...(await names(shell, 'service')), ...(await names(shell, 'instance'))];
+      return [
+        ...(await names(shell, command, 'service')),
+        ...(await names(shell, command, 'instance')),
+      ];
     default:
       return [];
   }
 }
 
-async function names(shell: Shell, kind: KindName): Promise<string[]> {
+async function names(shell: Shell, command: Command, kind: KindName): Promise<string[]> {
   // Not AbortSignal.any with AbortSignal.timeout: Node 20 may collect the timeout before it fires.
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), PATIENCE_MS);
   try {
-    const client = new ApiClient(new ApiTransport(await chooseTarget(shell, {}), timeout.signal));
+    const target = await chooseTarget(shell, command.optsWithGlobals<ConnectionFlags>());
+    const client = new ApiClient(new ApiTransport(target, timeout.signal));
     try {
       return (await viewSource(kind).load(client, [], undefined, [])).map((entry) => entry.name);
     } finally {

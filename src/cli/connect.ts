@@ -3,8 +3,10 @@ import type { Command } from 'commander';
 import { CodedError } from '../core/model/errors.ts';
 import { ApiClient } from './api/api-client.ts';
 import { ApiTransport } from './api/transport.ts';
+import type { ClusterPath } from './context/cluster-path.ts';
 import { saveServers } from './context/config-file.ts';
 import { type ConnectionFlags, chooseTarget, type OrchestratorTarget } from './context/target.ts';
+import { HintedError } from './hinted-error.ts';
 import { explainMissing } from './missing.ts';
 import { printable, type Shell } from './shell.ts';
 
@@ -28,11 +30,21 @@ export async function withClient<T>(
   try {
     return await work(client);
   } catch (error) {
-    throw await explainMissing(client, error);
+    throw explainSilence(transport.cluster, await explainMissing(client, error));
   } finally {
     await client.close();
     await remember(shell, target, transport.servers);
   }
+}
+
+/** The general hint is about the connection to the server, which works here. */
+function explainSilence(cluster: ClusterPath, error: unknown): unknown {
+  if (!(error instanceof CodedError) || error.code !== 'unavailable') return error;
+  const [, what = '', name = ''] =
+    /: ((\S+) (?:is not connected|did not answer.*))$/.exec(error.message) ?? [];
+  if (!cluster.includes(name)) return error;
+  const hint = 'See which clusters are connected: tendril get clusters -A';
+  return new HintedError('unavailable', `cluster ${what}`, [], hint);
 }
 
 /** Saves the replicas, so that the next command asks the one that answered this time first. */

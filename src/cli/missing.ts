@@ -6,8 +6,9 @@
 import { nearest } from '../core/base/nearest.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ApiClient } from './api/api-client.ts';
+import { inCluster } from './api/in-cluster.ts';
 import { HintedError } from './hinted-error.ts';
-import { pluralOf } from './kinds.ts';
+import { KINDS, pluralOf } from './kinds.ts';
 
 /** Decision records that are searched for an instance that no longer exists. */
 const DECISIONS_READ = 500;
@@ -16,27 +17,36 @@ const DECISIONS_READ = 500;
 export async function explainMissing(client: ApiClient, error: unknown): Promise<unknown> {
   if (!(error instanceof CodedError) || error.code !== 'not_found' || error.details.length > 0)
     return error;
-  const [, what = '', kind = '', name = ''] =
-    /: ((service|instance|node or cluster|node|cluster) (\S+))$/.exec(error.message) ?? [];
-  if (name === '') return error;
-  // If the explanation fails, the user still gets the original error.
-  const message = await explanation(client, kind, name).catch(() => null);
-  const details = message === null ? [] : [{ field: '', message }];
-  const hint = `List them: tendril get ${kind === 'node or cluster' ? 'nodes' : pluralOf(kind)}`;
-  return new HintedError('not_found', what, details, hint);
+  const [, what = '', named = '', name = ''] =
+    /: ((node or cluster|\w+) (\S+))$/.exec(error.message) ?? [];
+  const kind = named === 'node or cluster' ? 'node' : named;
+  if (!KINDS.includes(kind)) return error;
+  const { cluster } = client.transport;
+  // If `--cluster` names it, the cluster above it knows the right names.
+  const level = kind === 'cluster' ? cluster.indexOf(name) : -1;
+  const asked = level < 0 ? cluster : cluster.slice(0, level);
+  return inCluster(client, asked, async (at) => {
+    // If the explanation fails, the user still gets the original error.
+    const message = await explanation(at, kind, name).catch(() => null);
+    const details = message === null ? [] : [{ field: '', message }];
+    const hint = `List them: ${at.transport.program} get ${pluralOf(kind)}`;
+    return new HintedError('not_found', what, details, hint);
+  });
 }
 
 async function explanation(client: ApiClient, kind: string, name: string): Promise<string | null> {
+  if (kind === 'node' || kind === 'cluster') return meant(await childPaths(client, kind), name);
   if (kind !== 'service' && kind !== 'instance') {
-    const [nodes, clusters] = await Promise.all([client.nodes(), client.clusters()]);
+    const { viewSource } = await import('./view-source.ts');
+    const entries = await viewSource(kind).load(client, [], undefined, []);
     return meant(
-      [...nodes.items, ...clusters].map((child) => child.name),
+      entries.map((entry) => entry.name),
       name,
     );
   }
   const services = (await client.services()).map((service) => service.name);
   if (kind === 'instance' && services.includes(name))
-    return `${name} is a service. List its instances: tendril get instances --service ${name}`;
+    return `${name} is a service. List its instances: ${client.transport.program} get instances --service ${name}`;
   const gone = await fateOf(client, name);
   if (gone !== null) return gone;
   const ofParent = `parent:${name}`;
@@ -47,9 +57,22 @@ async function explanation(client: ApiClient, kind: string, name: string): Promi
   );
 }
 
-function meant(names: readonly string[], name: string): string | null {
-  const near = nearest(name, names);
-  return near === undefined ? null : `did you mean ${near}?`;
+/** The nodes and clusters at any depth, those of `kind` first. */
+async function childPaths(client: ApiClient, kind: 'node' | 'cluster'): Promise<string[]> {
+  const [{ items }, children] = await Promise.all([client.nodes(), client.clusters()]);
+  const nodes = items.map(({ name }) => name);
+  const clusters = [
+    ...children.map(({ name }) => name),
+    ...nodes.flatMap((path) => /^(.+)\//.exec(path)?.[1] ?? []),
+  ];
+  return kind === 'node' ? [...nodes, ...clusters] : [...clusters, ...nodes];
+}
+
+/** A path also matches by its last part: users often omit the cluster. */
+function meant(paths: readonly string[], name: string): string | null {
+  const lastParts = paths.map((path) => path.slice(path.lastIndexOf('/') + 1));
+  const near = nearest(name, [...lastParts, ...paths]);
+  return near === undefined ? null : `did you mean ${paths[lastParts.indexOf(near)] ?? near}?`;
 }
 
 /** Says that an instance no longer exists, and which one replaced it. null: it never existed. */

@@ -27,7 +27,6 @@ import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { encodeResource } from '../../core/kinds/registry.ts';
 import type { ConnectionView } from '../../core/model/connections.ts';
 import type { ChainVerdict, DecisionRecord } from '../../core/model/decisions.ts';
-import { caResponseSchema } from '../../core/model/join.ts';
 import type { LabelChanges } from '../../core/model/labels.ts';
 import type { ChildKind } from '../../core/model/membership.ts';
 import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/node-use.ts';
@@ -64,12 +63,6 @@ export interface TokenRequest {
   readonly role: TokenRole;
   readonly ttl?: string | undefined;
   readonly uses?: number | undefined;
-}
-
-export interface ClusterAccess {
-  readonly caPem: string;
-  readonly token: string;
-  readonly servers: readonly string[];
 }
 
 export interface PoolRequest {
@@ -281,16 +274,6 @@ export class ApiClient {
     return this.#write(outcomeSchema, 'POST', `/v1/replicas/${encodeURIComponent(name)}/role`, {
       role,
     });
-  }
-
-  /** What a user needs to reach this orchestrator directly, with a new token. */
-  async createAccess(role: 'admin' | 'viewer'): Promise<ClusterAccess> {
-    const [{ caPem }, { replicas }] = await Promise.all([
-      this.#get(caResponseSchema, '/v1/ca'),
-      this.group(),
-    ]);
-    const { token } = await this.createToken({ role });
-    return { caPem, token, servers: replicas.map(({ url }) => url) };
   }
 
   /** `promote`, `revert`: its canaries. `orphan`: deletes it, and keeps its clusters. */

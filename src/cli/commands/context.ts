@@ -1,13 +1,17 @@
 /** `tendril context list | use | add | delete` */
 import { type Command, InvalidArgumentError } from 'commander';
+import { CodedError } from '../../core/model/errors.ts';
+import { parseToken } from '../../core/model/token.ts';
 import { withClient } from '../connect.ts';
 import {
   type ConfigFile,
+  type Context,
   changeConfig,
   configPath,
   loadConfig,
   saveContext,
 } from '../context/config-file.ts';
+import { chooseTarget } from '../context/target.ts';
 import { HintedError } from '../hinted-error.ts';
 import { addExamples, addOutputOption } from '../options.ts';
 import { formatTable } from '../output/table.ts';
@@ -17,7 +21,7 @@ export function register(program: Command, shell: Shell): void {
   const group = program
     .command('context')
     .description(
-      'Lists and selects contexts. A context is the address, the token and the CA of an orchestrator.\n\n' +
+      'Lists, adds and selects contexts. A context is the address, the token and the CA of an orchestrator.\n\n' +
         'Contexts are in ~/.config/tendril/config.yaml. `tendril up` adds one for the orchestrator that it starts. ' +
         'Flags such as --server override the environment, and the environment overrides the context.',
     );
@@ -26,8 +30,9 @@ export function register(program: Command, shell: Shell): void {
   addOutputOption(list, ['table', 'json', 'name']);
   addExamples(list, 'tendril context list').action(async ({ output }: { output: string }) => {
     const { currentContext, contexts } = await loadConfig(shell);
-    const rows = contexts.map(({ name, server, servers = [server] }) => ({
+    const rows = contexts.map(({ name, cluster, server, servers = [server] }) => ({
       name,
+      cluster,
       server,
       servers,
       current: name === currentContext,
@@ -38,11 +43,7 @@ export function register(program: Command, shell: Shell): void {
       shell.stdout.write(
         formatTable({
           head: ['CURRENT', 'NAME', 'SERVER'],
-          rows: rows.map(({ name, servers, current }) => [
-            current ? '*' : ' ',
-            name,
-            servers.join(', '),
-          ]),
+          rows: rows.map((row) => [row.current ? '*' : ' ', row.name, whereIs(row)]),
         }),
       );
     else shell.stderr.write(`There are no contexts in ${configPath(shell)}.\n`);
@@ -81,25 +82,43 @@ function registerAdd(group: Command, shell: Shell): void {
   const add = group
     .command('add')
     .description(
-      'Adds a context for a child cluster of the present orchestrator. Its users then reach the cluster directly, ' +
-        'also while the present orchestrator is down.',
+      'Adds a context, and checks that it works.\n\n' +
+        'With --server and --token: for this orchestrator.\n\n' +
+        'With --cluster: for a cluster of the present orchestrator. If the cluster answers at its own address, ' +
+        'the context gets a token of the cluster, and also works while the present orchestrator is down. ' +
+        'Otherwise its commands go through the present orchestrator.',
     )
-    .option('--viewer', 'the new context can only read');
+    .argument('[name]', 'name of the context (default: the name of the orchestrator)')
+    .option('--viewer', 'create a token for the context that can only read');
   addExamples(
     add,
-    'tendril context add --cluster milan-north-m1',
-    'tendril --context milan-north-m1 get nodes',
-  ).action(async (flags: { viewer?: true }, called: Command) => {
-    await withClient(shell, called, async (client) => {
-      const name = client.transport.cluster.at(-1);
-      if (name === undefined) throw new InvalidArgumentError('name the cluster: --cluster NAME');
-      const access = await client.createAccess(flags.viewer ? 'viewer' : 'admin');
-      const [server = ''] = access.servers;
-      const context = { ...access, name, server, servers: [...access.servers] };
-      await saveContext(context, { makeCurrent: false }, shell);
-      shell.stdout.write(`context ${name} added: ${access.servers.join(', ')}\n`);
-    });
+    'tendril context add hq --server https://hq.example.org:7443 --token "$(cat token)"',
+    'tendril context add --cluster garching',
+    'tendril --context garching get nodes',
+  ).action(async (given: string | undefined, { viewer }: { viewer?: true }, called: Command) => {
+    const target = await chooseTarget(shell, called.optsWithGlobals());
+    if (target.context !== undefined && target.cluster?.length === 0)
+      throw new InvalidArgumentError('give --server and --token, or --cluster');
+    // Without the hash in a token, the orchestrator's certificate would seem to be the problem.
+    if (target.caPem === null && !parseToken(target.token).ok)
+      throw new CodedError('token_malformed');
+    const { newContext } = await import('../context/new-context.ts');
+    const context = await withClient(shell, called, (client) =>
+      newContext(shell, client, target, { name: given, isViewer: viewer === true }),
+    );
+    await saveContext(context, { makeCurrent: false }, shell);
+    shell.stdout.write(`context ${context.name} added: ${whereIs(context)}\n`);
+    if ((await loadConfig(shell)).currentContext !== context.name)
+      shell.stdout.write(`to select it: tendril context use ${context.name}\n`);
   });
+}
+
+function whereIs({
+  cluster,
+  server,
+  servers = [server],
+}: Pick<Context, 'cluster' | 'server' | 'servers'>): string {
+  return `${cluster === undefined ? '' : `${cluster} through `}${servers.join(', ')}`;
 }
 
 function requireContext(shell: Shell, config: ConfigFile, name: string): ConfigFile {

@@ -1,0 +1,95 @@
+/** Makes the context for `tendril context add`. */
+import { CodedError } from '../../core/model/errors.ts';
+import { caResponseSchema } from '../../core/model/join.ts';
+import { accept } from '../api/accept.ts';
+import { ApiClient } from '../api/api-client.ts';
+import { inCluster } from '../api/in-cluster.ts';
+import { ApiTransport } from '../api/transport.ts';
+import { HintedError } from '../hinted-error.ts';
+import type { Shell } from '../shell.ts';
+import { CONTEXT_NAME_LENGTH, type Context, loadConfig } from './config-file.ts';
+import type { OrchestratorTarget } from './target.ts';
+
+export interface ContextRequest {
+  /** undefined: the name of the orchestrator. */
+  readonly name: string | undefined;
+  readonly isViewer: boolean;
+}
+
+/** The private address of a site often leads nowhere, so no refusal comes back. */
+const DIRECT_TIMEOUT_MS = 3_000;
+
+/** `client`: for `target`. Throws if the target does not accept the token. */
+export async function newContext(
+  shell: Shell,
+  client: ApiClient,
+  target: OrchestratorTarget,
+  { isViewer, ...request }: ContextRequest,
+): Promise<Context> {
+  const { cluster } = client.transport;
+  const status = await client.status();
+  const name = request.name ?? status.name;
+  const [ownCa, serverCa] = await Promise.all([caOf(client), inCluster(client, [], caOf)]);
+  await checkName(shell, name, ownCa, { cluster: cluster.join('/'), caPem: serverCa });
+
+  const group = cluster.length === 0 ? null : status.group;
+  const servers = group?.replicas.map(({ url }) => url) ?? [];
+  const [server] = servers;
+  if (server !== undefined && (await answers(shell, { server, servers, caPem: ownCa }))) {
+    const { token } = await client.createToken({ role: isViewer ? 'viewer' : 'admin' });
+    return { name, server, servers, token, caPem: ownCa };
+  }
+  const { token } = isViewer
+    ? await inCluster(client, [], (root) => root.createToken({ role: 'viewer' }))
+    : target;
+  return {
+    name,
+    server: target.server,
+    ...(target.servers && { servers: [...target.servers] }),
+    ...(cluster.length > 0 && { cluster: cluster.join('/') }),
+    token,
+    caPem: serverCa,
+  };
+}
+
+async function caOf({ transport }: ApiClient): Promise<string> {
+  return accept(caResponseSchema, await transport.json('GET', '/v1/ca')).caPem;
+}
+
+/** A context of another orchestrator is not replaced: it may have the only copy of its token. */
+async function checkName(
+  shell: Shell,
+  name: string,
+  ownCa: string,
+  indirect: { readonly cluster: string; readonly caPem: string },
+): Promise<void> {
+  if (name.length === 0 || name.length > CONTEXT_NAME_LENGTH)
+    throw new CodedError('invalid_request', `a name has 1 to ${CONTEXT_NAME_LENGTH} characters`);
+  const before = (await loadConfig(shell)).contexts.find((context) => context.name === name);
+  if (before === undefined) return;
+  const isSame =
+    before.cluster === undefined
+      ? before.caPem === ownCa
+      : before.cluster === indirect.cluster && before.caPem === indirect.caPem;
+  if (isSame) return;
+  const hint = `Choose another name, or delete it first: tendril context delete ${name}`;
+  throw new HintedError('conflict', `context ${name} belongs to another orchestrator`, [], hint);
+}
+
+async function answers(
+  shell: Shell,
+  address: Pick<OrchestratorTarget, 'server' | 'servers' | 'caPem'>,
+): Promise<boolean> {
+  const target = { ...address, origin: '--cluster', token: '' };
+  const options = { retryMs: DIRECT_TIMEOUT_MS };
+  const client = new ApiClient(new ApiTransport(target, shell.interrupted, options));
+  try {
+    await caOf(client);
+    return true;
+  } catch (error) {
+    if (error instanceof CodedError) return false;
+    throw error;
+  } finally {
+    await client.close();
+  }
+}
