@@ -71,7 +71,7 @@ async function apply(deployment: Deployment, name: string, regions: object): Pro
 }
 
 async function dissolve(deployment: Deployment): Promise<void> {
-  await deployment.cli('--context', 'root', 'delete', 'topology', 'milan');
+  await deployment.cli('--context', 'root', 'delete', 'topology', 'milan', '--no-wait');
   await deployment.until(
     'all nodes are free',
     async () => {

@@ -1,13 +1,20 @@
 /** The commands that `tendril node` and `tendril cluster` share. */
 import { type Command, InvalidArgumentError } from 'commander';
 import type { ChildKind } from '../core/model/membership.ts';
-import type { InstanceView } from '../core/model/views.ts';
 import type { ApiClient } from './api/api-client.ts';
+import { inCluster } from './api/in-cluster.ts';
 import { type GetFlags, show } from './commands/get.ts';
 import { withClient } from './connect.ts';
 import { nameOf } from './kinds.ts';
-import { addExamples, addOutputOption, selectorOption } from './options.ts';
+import {
+  addExamples,
+  addOutputOption,
+  addWaitOptions,
+  selectorOption,
+  type WaitFlags,
+} from './options.ts';
 import type { Shell } from './shell.ts';
+import { nameBound, waitUntilDrained } from './wait-stopped.ts';
 
 export interface ChildCommands {
   readonly kind: ChildKind;
@@ -57,16 +64,7 @@ export function registerChildCommands(
       await client.cordon(kind, child, false);
     },
   );
-  verb(
-    'drain',
-    `Cordons the ${kind} and moves its instances to other nodes. Those with volumes stay.`,
-    'draining',
-    async (client, child) => {
-      await client.drain(kind, child, true);
-      for (const { id, service } of await boundInstances(client, child))
-        shell.stdout.write(`service/${service} cannot leave: ${child} has the volumes of ${id}\n`);
-    },
-  );
+  registerDrain(group, shell, kind, example);
   if (kind === 'node') {
     registerLabel(group, shell, example);
     verb(
@@ -90,16 +88,35 @@ export function registerChildCommands(
   );
 }
 
-/** The instances on a node or a cluster that stay there, because their volumes do. */
-async function boundInstances(client: ApiClient, child: string): Promise<readonly InstanceView[]> {
-  const bound = (await client.services()).filter(
-    ({ spec }) => spec.volumes.length > 0 && typeof spec.replicas === 'number',
-  );
-  const names = new Set(bound.map(({ name }) => name));
-  if (names.size === 0) return [];
-  const instances = await client.instances();
-  return instances.filter(
-    (one) => names.has(one.service) && (one.node === child || one.child === child),
+function registerDrain(group: Command, shell: Shell, kind: ChildKind, example: string): void {
+  const drain = group
+    .command('drain')
+    .description(
+      `Cordons the ${kind} and moves its instances to other nodes. It names the instances that cannot leave, for example those with volumes.`,
+    )
+    .argument('<names...>', `names of ${kind}s`);
+  addWaitOptions(drain, `the ${kind} has no instances; fails if one cannot leave`);
+  addExamples(drain, `tendril ${kind} drain ${example} --wait`).action(
+    (names: string[], flags: WaitFlags, called: Command) =>
+      withClient(shell, called, async (client) => {
+        const paths = names.map((written) => nameOf(kind, written));
+        // All are cordoned before the wait, so that no instance moves from one of them to the next.
+        for (const path of paths) {
+          await client.drain(kind, path, true);
+          shell.stdout.write(`${kind}/${path} draining\n`);
+        }
+        for (const path of paths) {
+          // The orchestrator of the child also knows the services that its site has declared.
+          const cluster = [...client.transport.cluster, ...path.split('/')];
+          const child = { kind, name: cluster.pop() ?? path };
+          await inCluster(client, cluster, (at) =>
+            flags.wait
+              ? waitUntilDrained(at, shell, child, flags.timeout)
+              : nameBound(at, shell, child),
+          );
+          if (flags.wait) shell.stdout.write(`${kind}/${path} drained\n`);
+        }
+      }),
   );
 }
 

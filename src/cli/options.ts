@@ -56,11 +56,13 @@ export function addExamples(command: Command, ...lines: readonly string[]): Comm
 export function addWaitOptions(command: Command, condition: string): Command {
   return command
     .option('--wait', `wait until ${condition}`)
-    .addOption(
-      new Option('--timeout <duration>', 'with --wait: stop waiting after this time')
-        .argParser(durationOption)
-        .default(60_000, '1m'),
-    );
+    .addOption(timeoutOption('with --wait: stop waiting after this time'));
+}
+
+export function timeoutOption(description: string): Option {
+  return new Option('--timeout <duration>', description)
+    .argParser(durationOption)
+    .default(60_000, '1m');
 }
 
 export interface WaitFlags {

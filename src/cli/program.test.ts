@@ -412,7 +412,7 @@ describe('changes', () => {
     expect(await ok('node uncordon n1')).toBe('node/n1 uncordoned\n');
     expect(await ok('cluster drain garching')).toBe('cluster/garching draining\n');
     await rig.run('node remove n1');
-    await rig.run('delete service web');
+    await rig.run('delete service web --no-wait');
     await rig.run('token revoke k3jq');
     expect(rig.backend.submitted).toEqual([
       { type: 'scaleService', name: 'web', replicas: 5 },
@@ -434,15 +434,15 @@ describe('changes', () => {
     const spec = { ...serviceView().spec, volumes: [{ name: 'data', path: 'data' }] };
     await rig.backend.submit({ type: 'applyService', name: 'web', labels: {}, spec });
     rig.backend.putService(serviceView({ spec }));
-    rig.backend.stageInstance(instanceView({ node: 'n1' }));
+    rig.backend.stageInstance(instanceView({ child: 'n1', node: 'n1' }));
     rig.backend.stageChild(childView());
     const volume = { name: 'web/data', child: 'n1', instance: 'web-1', createdAtMs: NOW_MS };
     rig.backend.keptVolumes.push(volume);
     expect(await ok('get volumes')).toMatch(/^web\/data +n1 +web-1 +0s$/m);
     expect(await ok('node drain n1')).toBe(
-      'service/web cannot leave: n1 has the volumes of web-1\nnode/n1 draining\n',
+      'node/n1 draining\ninstance/web-1 cannot leave: n1 has its volumes\n',
     );
-    expect(await ok('delete service web')).toBe(
+    expect(await ok('delete service web --no-wait')).toBe(
       'service/web deleted\nits data stays; to delete that too: tendril delete volume web/data\n',
     );
     expect(await ok('delete volume web/data')).toBe('volume/web/data deleted\n');

@@ -22,7 +22,7 @@ export async function updateService(
     shell.stdout.write(`service/${name} ${effect === 'unchanged' ? effect : message}\n`);
     if (!flags.wait) return;
     const { runningMessage, waitForServices } = await import('./wait-running.ts');
-    await waitForServices(client, shell, [name], { timeoutMs: flags.timeout, until: 'running' });
+    await waitForServices(client, shell, [name], flags.timeout);
     shell.stdout.write(`${await runningMessage(client, name)}\n`);
   });
 }

@@ -1,5 +1,5 @@
 /**
- * Waits until services are ready or gone, and shows the progress. An instance counts only after a
+ * Waits until services are ready, and shows the progress. An instance counts only after a
  * moment, because a program that crashes at once is ready before that.
  */
 import { CodedError, type ErrorDetail } from '../core/model/errors.ts';
@@ -9,11 +9,6 @@ import { follow } from './api/follow.ts';
 import { HintedError } from './hinted-error.ts';
 import { showProgress, type WaitStatus } from './output/progress.ts';
 import type { Shell } from './shell.ts';
-
-export interface WaitOptions {
-  readonly timeoutMs: number;
-  readonly until: 'running' | 'gone';
-}
 
 /** How long an instance has to run without a crash. */
 const STABLE_AFTER_MS = 2_000;
@@ -35,7 +30,7 @@ export async function waitForServices(
   client: ApiClient,
   shell: Shell,
   names: readonly string[],
-  { timeoutMs, until }: WaitOptions,
+  timeoutMs: number,
 ): Promise<void> {
   const services = new Map<string, ServiceView>();
   const instances = new Map<string, InstanceView>();
@@ -45,7 +40,6 @@ export async function waitForServices(
   /** 0: ready. Infinity: only a change can make it ready. */
   const remainingMs = (name: string) => {
     const service = services.get(name);
-    if (until === 'gone') return service ? Number.POSITIVE_INFINITY : 0;
     return runs(service) ? proof.lacksMs(service, instances) : Number.POSITIVE_INFINITY;
   };
   const openNames = () => names.filter((name) => remainingMs(name) > 0);

@@ -2,11 +2,15 @@
 import type { TopologyView } from '../core/kinds/topology/schema.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ApiClient } from './api/api-client.ts';
-import { follow } from './api/follow.ts';
+import { followFor } from './api/follow.ts';
 import { resourceKind } from './kinds.ts';
 import { showProgress, type WaitStatus } from './output/progress.ts';
 import type { Shell } from './shell.ts';
-import type { WaitOptions } from './wait-running.ts';
+
+interface WaitOptions {
+  readonly timeoutMs: number;
+  readonly until: 'running' | 'gone';
+}
 
 /** What the user should know after `waitForTopologies`. */
 export async function formedMessage(client: ApiClient, name: string): Promise<string> {
@@ -24,36 +28,26 @@ export async function waitForTopologies(
   names: readonly string[],
   { timeoutMs, until }: WaitOptions,
 ): Promise<void> {
+  if (names.length === 0) return;
   const open = new Map<string, TopologyView | null>(names.map((name) => [name, null]));
-  const messages = follow(client, ['topology'], { lost: () => {} });
-  let timer: NodeJS.Timeout | undefined;
-  const timeout = new Promise<null>((resolve) => {
-    timer = setTimeout(() => resolve(null), timeoutMs);
-  });
   const progress = showProgress(shell.stderr, () => statusOf(open));
-  let arriving = messages.next();
   try {
-    while (open.size > 0) {
-      const next = await Promise.race([arriving, timeout]);
-      if (next === null) throw problem('timed_out', open);
-      arriving = messages.next();
-      const message = next.value;
-      if (message?.kind === 'synced' && until === 'gone')
+    for await (const message of followFor(client, ['topology'], timeoutMs)) {
+      if (message.kind === 'synced' && until === 'gone')
         for (const [name, view] of open) if (view === null) open.delete(name);
-      if (message?.kind !== 'resource' || !open.has(message.name)) continue;
+      if (open.size === 0) return;
+      if (message.kind !== 'resource' || !open.has(message.name)) continue;
       const view = message.view as TopologyView | null; // the client has checked it
       open.set(message.name, view);
       if (view?.phase === 'FAILED')
         throw problem('topology_failed', new Map([[message.name, view]]));
       if (view === null || isFormed(view)) open.delete(message.name);
+      if (open.size === 0) return;
       progress.changed();
     }
+    throw problem('timed_out', open);
   } finally {
-    clearTimeout(timer);
     progress.end();
-    // Not awaited: the generator may be waiting for the network. It ends when the client closes.
-    arriving.catch(() => {});
-    messages.return(undefined).catch(() => {});
   }
 }
 

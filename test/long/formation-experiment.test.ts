@@ -54,7 +54,7 @@ const nameOf = (instance: InstanceView | undefined) => instance?.node?.split('/'
 const WAIT = ['--wait', '--timeout', '170s'];
 
 async function dissolve(): Promise<void> {
-  await tendril('delete', 'topology', 'milan');
+  await tendril('delete', 'topology', 'milan', '--no-wait');
   await site.until(
     'all nodes are free',
     async () => {

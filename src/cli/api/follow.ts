@@ -67,3 +67,27 @@ export async function* follow(
     await reopening.pause(end);
   }
 }
+
+/** The same for a command that waits: the watch ends after `timeoutMs`. */
+export async function* followFor(
+  client: ApiClient,
+  kinds: readonly string[],
+  timeoutMs: number,
+): AsyncGenerator<WatchMessage> {
+  const messages = follow(client, kinds, { lost: () => {} });
+  let timer: NodeJS.Timeout | undefined;
+  const timeout = new Promise<null>((resolve) => {
+    timer = setTimeout(() => resolve(null), timeoutMs);
+  });
+  try {
+    for (;;) {
+      const next = await Promise.race([messages.next(), timeout]);
+      if (next === null || next.done) return;
+      yield next.value;
+    }
+  } finally {
+    clearTimeout(timer);
+    // Not awaited: the generator may be waiting for the network. It ends when the client closes.
+    messages.return(undefined).catch(() => {});
+  }
+}

@@ -64,7 +64,7 @@ export function register(program: Command, shell: Shell): void {
       }
       const { runningMessage, waitForServices } = await import('../wait-running.ts');
       const names = namesOf('Service');
-      await waitForServices(client, shell, names, { timeoutMs: flags.timeout, until: 'running' });
+      await waitForServices(client, shell, names, flags.timeout);
       if (flags.output === 'text')
         for (const name of names) shell.stdout.write(`${await runningMessage(client, name)}\n`);
     });

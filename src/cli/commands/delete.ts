@@ -1,11 +1,11 @@
 /** `tendril delete KIND NAME... | -f FILE` */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { withClient } from '../connect.ts';
 import { kindNames, ownService, parseReferences, type Reference, resourceKind } from '../kinds.ts';
-import { addExamples, addWaitOptions, FILES, fileOption, type WaitFlags } from '../options.ts';
+import { addExamples, FILES, fileOption, timeoutOption, type WaitFlags } from '../options.ts';
 import type { Shell } from '../shell.ts';
 
 interface DeleteFlags extends WaitFlags {
@@ -23,7 +23,7 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('delete')
     .description(
-      `Deletes resources. A deleted service stops its instances, and its volumes stay.\n\nKinds: ${kindNames(DELETABLE)}.\n\n` +
+      `Deletes resources, and waits until they are gone. A deleted service stops its instances, and its volumes stay.\n\nKinds: ${kindNames(DELETABLE)}.\n\n` +
         'For nodes: tendril node remove. For clusters: tendril cluster remove. For tokens: tendril token revoke.',
     )
     .argument('[kind]', 'kind, or KIND/NAME')
@@ -34,11 +34,14 @@ export function register(program: Command, shell: Shell): void {
     .option('--orphan', 'topologies: their clusters go on as they are')
     .option('--stop', 'topologies: stop the work of their clusters instead of moving it elsewhere')
     .option('--force', 'topologies: also if the users of a cluster have services there');
-  addWaitOptions(command, 'all instances have stopped, and all clusters have ended');
+  command
+    .option('--no-wait', 'do not wait until all instances have stopped and all clusters have ended')
+    .addOption(new Option('--wait').hideHelp()) // scripts of earlier releases have it
+    .addOption(timeoutOption('stop waiting after this time'));
   addExamples(
     command,
     'tendril delete service web api',
-    'tendril delete svc/web --wait',
+    'tendril delete svc/web --no-wait',
     'tendril delete -f services/ --ignore-not-found',
     'tendril delete topology milan --orphan',
     'tendril delete volume db/data',
@@ -51,13 +54,14 @@ export function register(program: Command, shell: Shell): void {
         if (!flags.wait) return;
         const namesOf = (wanted: string) =>
           references.flatMap(({ kind: of, name }) => (of === wanted ? name : []));
-        const options = { timeoutMs: flags.timeout, until: 'gone' } as const;
-        const { waitForServices } = await import('../wait-running.ts');
-        await waitForServices(client, shell, namesOf('service'), options);
+        const { waitUntilDeleted } = await import('../wait-stopped.ts');
+        await waitUntilDeleted(client, shell, namesOf('service'), flags.timeout);
         const topologies = flags.orphan ? [] : namesOf('topology');
-        if (topologies.length === 0) return;
         const { waitForTopologies } = await import('../wait-topologies.ts');
-        await waitForTopologies(client, shell, topologies, options);
+        await waitForTopologies(client, shell, topologies, {
+          timeoutMs: flags.timeout,
+          until: 'gone',
+        });
       });
     },
   );
@@ -138,6 +142,6 @@ async function nameVolumes(shell: Shell, client: ApiClient, service: string): Pr
   });
   const volumes = all.filter(({ name }) => name.startsWith(`${service}/`));
   const names = [...new Set(volumes.map(({ name }) => name))].join(' ');
-  if (names !== '')
-    shell.stdout.write(`its data stays; to delete that too: tendril delete volume ${names}\n`);
+  const command = `${client.transport.program} delete volume ${names}`;
+  if (names !== '') shell.stdout.write(`its data stays; to delete that too: ${command}\n`);
 }

@@ -47,10 +47,7 @@ export function register(program: Command, shell: Shell): void {
         );
         if (!flags.wait) return;
         const { waitForServices } = await import('../wait-running.ts');
-        await waitForServices(client, shell, [name], {
-          timeoutMs: flags.timeout,
-          until: 'running',
-        });
+        await waitForServices(client, shell, [name], flags.timeout);
       });
     },
   );

@@ -28,7 +28,7 @@ export const applyService: RequestHandler<'applyService'> = (state, request, cha
   if (service?.deleting)
     return refuseRequest(
       'conflict',
-      `service ${name} is being deleted; apply it again when it is gone: tendril delete --wait waits for that`,
+      `service ${name} is being deleted; apply it again when its instances have stopped`,
     );
   const replicas = replicasAfter(service, spec);
   const wanted = wantedInstances(state) - (service?.replicas ?? 0) + replicas;

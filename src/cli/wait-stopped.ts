@@ -1,0 +1,177 @@
+/** Waits until instances have stopped, after `delete` or `drain`, and names those that have not. */
+import type { ChildKind } from '../core/model/membership.ts';
+import {
+  type ChildView,
+  type InstanceView,
+  isConnected,
+  type ServiceView,
+} from '../core/model/views.ts';
+import type { ApiClient } from './api/api-client.ts';
+import { followFor } from './api/follow.ts';
+import { HintedError } from './hinted-error.ts';
+import { showProgress, type WaitStatus } from './output/progress.ts';
+import { printable, type Shell } from './shell.ts';
+
+/** What the watch has shown so far, by name. */
+interface Watched {
+  readonly service: Map<string, ServiceView>;
+  readonly instance: Map<string, InstanceView>;
+  readonly child: Map<string, ChildView>;
+}
+
+/** A child of the client's orchestrator. */
+interface DrainedChild {
+  readonly kind: ChildKind;
+  readonly name: string;
+}
+
+/** A service or an instance that is still there. */
+interface Remainder {
+  /** `instance/web-3` */
+  readonly subject: string;
+  readonly reason: string;
+  /** `none`: it will go. `now`: something keeps it at present. `lasting`: waiting does not help. */
+  readonly obstacle: 'none' | 'now' | 'lasting';
+}
+
+/** Throws `timed_out` with the instances that are left. */
+export async function waitUntilDeleted(
+  client: ApiClient,
+  shell: Shell,
+  names: readonly string[],
+  timeoutMs: number,
+): Promise<void> {
+  if (names.length === 0) return;
+  const left = await waitForNone(client, shell, timeoutMs, (watched) =>
+    names
+      .filter((name) => watched.service.has(name))
+      .flatMap((name): Remainder[] => {
+        const own = [...watched.instance.values()].filter(({ service }) => service === name);
+        if (own.length > 0) return own.map((instance) => stopping(instance, watched));
+        return [{ subject: `service/${name}`, reason: 'is being deleted', obstacle: 'none' }];
+      }),
+  );
+  if (left.length === 0) return;
+  const what = `${names.join(', ')} not gone after ${timeoutMs / 1000} s`;
+  const hint = 'The deletion goes on. To return at once, use --no-wait.';
+  throw new HintedError('timed_out', what, detailsOf(left), hint);
+}
+
+/** Throws with the instances that are left. */
+export async function waitUntilDrained(
+  client: ApiClient,
+  shell: Shell,
+  { kind, name }: DrainedChild,
+  timeoutMs: number,
+): Promise<void> {
+  const left = await waitForNone(client, shell, timeoutMs, (watched) =>
+    [...watched.instance.values()]
+      .filter(({ child }) => child === name)
+      .map((instance) => leaving(instance, kind, watched)),
+  );
+  if (left.length === 0) return;
+  const uncordon = `${client.transport.program} ${kind} uncordon ${name}`;
+  const hint = `The drain goes on. To end it: ${uncordon}`;
+  if (isStuck(left))
+    throw new HintedError(
+      'conflict',
+      `instances cannot leave ${kind} ${name}`,
+      detailsOf(left),
+      hint,
+    );
+  const what = `${kind} ${name} is not empty after ${timeoutMs / 1000} s`;
+  throw new HintedError('timed_out', what, detailsOf(left), hint);
+}
+
+/** Prints the instances that a drain cannot move. */
+export async function nameBound(
+  client: ApiClient,
+  shell: Shell,
+  { kind, name }: DrainedChild,
+): Promise<void> {
+  const [services, instances] = await Promise.all([client.services(), client.instances()]);
+  for (const { child, id, service } of instances) {
+    const view = child === name && services.find((one) => one.name === service);
+    const bond = view ? whyBound(view, kind, name) : null;
+    if (bond !== null) shell.stdout.write(printable(`instance/${id} cannot leave: ${bond}\n`));
+  }
+}
+
+/** Why a drain cannot move an instance of this service from `child`. Null: it can. */
+function whyBound({ spec }: ServiceView, kind: ChildKind, child: string): string | null {
+  // An instance for each node or site is stopped, not moved.
+  if (typeof spec.replicas !== 'number') return null;
+  if (spec.volumes.length > 0) return `${child} has its volumes`;
+  return spec.placement[kind] === child ? `its service has placement.${kind}: ${child}` : null;
+}
+
+function leaving(instance: InstanceView, kind: ChildKind, watched: Watched): Remainder {
+  const { child, id, reason, service, state } = instance;
+  if (state === 'STOPPING' || state === 'SCALING') return stopping(instance, watched);
+  const subject = `instance/${id}`;
+  const view = watched.service.get(service);
+  const bond = view ? whyBound(view, kind, child ?? '') : null;
+  if (bond !== null) return { subject, reason: `cannot leave: ${bond}`, obstacle: 'lasting' };
+  const successor = [...watched.instance.values()].find(({ replaces }) => replaces === id);
+  if (!successor) return { subject, reason: reason || 'waits for its turn', obstacle: 'none' };
+  if (successor.reason === '')
+    return { subject, reason: `waits until ${successor.id} is ready`, obstacle: 'none' };
+  const problem = successor.child === null ? 'no other place' : `${successor.id} is not ready`;
+  return { subject, reason: `${problem}: ${successor.reason}`, obstacle: 'now' };
+}
+
+function stopping({ child, id, node }: InstanceView, watched: Watched): Remainder {
+  const subject = `instance/${id}`;
+  const view = watched.child.get(child ?? '');
+  return view && !isConnected(view)
+    ? { subject, reason: `cannot be stopped while ${child} is ${view.state}`, obstacle: 'now' }
+    : { subject, reason: `is stopping${node === '' ? '' : ` on ${node}`}`, obstacle: 'none' };
+}
+
+/** Resolves to what remains after the timeout, or when waiting does not help any more. */
+async function waitForNone(
+  client: ApiClient,
+  shell: Shell,
+  timeoutMs: number,
+  remainders: (watched: Watched) => readonly Remainder[],
+): Promise<readonly Remainder[]> {
+  const watched: Watched = { service: new Map(), instance: new Map(), child: new Map() };
+  let left: readonly Remainder[] = [
+    { subject: 'orchestrator', reason: 'has not answered yet', obstacle: 'none' },
+  ];
+  let isSynced = false;
+  const progress = showProgress(shell.stderr, () => statusOf(left));
+  try {
+    for await (const message of followFor(client, Object.keys(watched), timeoutMs)) {
+      if (message.kind === 'synced') isSynced = true;
+      else if (message.kind !== 'event' && message.kind !== 'resource') {
+        const views: Map<string, unknown> = watched[message.kind];
+        if (message.view === null) views.delete(message.name);
+        else views.set(message.name, message.view);
+      }
+      if (!isSynced) continue;
+      left = remainders(watched);
+      if (isStuck(left)) break;
+      progress.changed();
+    }
+    return left;
+  } finally {
+    progress.end();
+  }
+}
+
+/** Also true if nothing is left. */
+function isStuck(left: readonly Remainder[]): boolean {
+  return left.every(({ obstacle }) => obstacle === 'lasting');
+}
+
+function statusOf(left: readonly Remainder[]): WaitStatus {
+  const lines = left.map((one) => ({ ...one, text: `${one.subject}: ${one.reason}` }));
+  const obstacles = lines.filter(({ obstacle }) => obstacle !== 'none');
+  const summary = `${left.length} left`;
+  return { outline: `${summary}; ${(obstacles[0] ?? lines[0])?.text}`, summary, obstacles };
+}
+
+function detailsOf(left: readonly Remainder[]) {
+  return left.map(({ subject, reason }) => ({ field: subject, message: reason }));
+}
