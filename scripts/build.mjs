@@ -26,7 +26,7 @@ const dist = join(root, 'dist');
 
 /** Names in dist/ and first source files. Programs without a source file are left out. */
 const programs = [
-  { name: 'tendril', entry: 'src/main.ts' },
+  { name: 'tendril', entry: 'src/main.ts', more: { launcher: 'src/launcher.ts' } },
   { name: 'demo', entry: 'src/demo/main.ts' },
   { name: 'bench', entry: 'bench/main.ts' },
   { name: 'sim', entry: 'scripts/sim.ts' },
@@ -82,12 +82,12 @@ const importedForEffect = ['reflect-metadata'];
 const banner =
   "import{createRequire as tendrilCreateRequire}from'node:module';const require=tendrilCreateRequire(import.meta.url);";
 
-async function bundle({ name, entry }, version) {
+async function bundle({ name, entry, more }, version) {
   const { build } = await import('esbuild');
   const startedMs = Date.now();
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
-    entryPoints: { [name]: entry },
+    entryPoints: { [name]: entry, ...more },
     outdir: 'dist',
     chunkNames: 'chunks/[name]-[hash]',
     bundle: true,
@@ -112,7 +112,7 @@ async function bundle({ name, entry }, version) {
   assertNamesSurvive(metafile);
   // The file that names the chunks is replaced last, so that a program that starts meanwhile is
   // either the old or the new one.
-  const files = outputFiles.toSorted((a, b) => Number(isEntry(a, name)) - Number(isEntry(b, name)));
+  const files = outputFiles.toSorted((a, b) => Number(isEntry(a)) - Number(isEntry(b)));
   for (const file of files) replaceFile(file.path, file.contents);
   const inputs = [
     ...commonInputs,
@@ -157,8 +157,8 @@ function assertNamesSurvive(metafile) {
   }
 }
 
-function isEntry(file, name) {
-  return file.path === join(dist, `${name}.js`);
+function isEntry(file) {
+  return dirname(file.path) === dist;
 }
 
 function recordPath(name) {

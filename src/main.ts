@@ -1,5 +1,5 @@
-/** The entry point of the program. */
-import { chooseDataDirectory } from './adapters/file-store/data-directory.ts';
+/** The entry point of the program. The launcher starts it. */
+import { chooseDataDirectory } from './adapters/file-store/choose-directory.ts';
 import { runProgram } from './cli/program.ts';
 import { processShell } from './cli/shell.ts';
 import { NODE_COMMANDS } from './server/commands.ts';

@@ -18,6 +18,7 @@ const limitsSource = [
   'gossip-limits',
   'log-limits',
   'task-limits',
+  'upgrade-limits',
   'user-limits',
 ]
   .map((name) => readFileSync(new URL(`../src/core/base/${name}.ts`, import.meta.url), 'utf8'))

@@ -48,6 +48,7 @@ import { runRoutes } from './routes/runs.ts';
 import { serviceRoutes } from './routes/services.ts';
 import { systemRoutes } from './routes/system.ts';
 import { tokenRoutes } from './routes/tokens.ts';
+import { upgradeRoutes } from './routes/upgrades.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 import { watchRoutes } from './routes/watching.ts';
 import { OpenStreams } from './streams.ts';
@@ -164,6 +165,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
     replicaRoutes(routes, context, context.replicas);
     directoryRoutes(routes, context, context.replicas);
   }
+  if (context.upgrades) upgradeRoutes(routes, context, context.upgrades);
   const { admission, blobs, formations } = context;
   if (blobs) blobRoutes(routes, context, blobs);
   if (admission && blobs) instanceObjectRoutes(routes, context, admission, blobs);

@@ -26,6 +26,7 @@ import type { ObjectUse, ObjectView } from '../core/model/object.ts';
 import type { GroupView, ReplicaPeer } from '../core/model/replicas.ts';
 import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
 import type { UserRole } from '../core/model/token.ts';
+import type { UpgradeOrder, UpgradeReport } from '../core/model/upgrade.ts';
 import { validate } from '../core/model/validation.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Access } from './access.ts';
@@ -107,6 +108,15 @@ export interface BlobService {
   objectUsesOf(child: string, id: string): readonly ObjectUse[];
 }
 
+/** Upgrades (src/server/upgrade-service.ts). All methods fail with a CodedError. */
+export interface UpgradeRouter {
+  /** To a node or a replica of this orchestrator. `actor`: the sender, for events. */
+  send(node: string, order: UpgradeOrder, actor: string | undefined): Promise<UpgradeReport>;
+  /** On this replica. */
+  carryOut(order: UpgradeOrder): Promise<UpgradeReport>;
+  expectRestart(child: string): void;
+}
+
 export interface MintedToken {
   readonly id: string;
   /** sha256, hex. */
@@ -139,6 +149,8 @@ export interface ApiComponents {
   readonly replicas?: ReplicaGroup | undefined;
   /** undefined: there are no routes for artifacts, besides those of their names. */
   readonly blobs?: BlobService | undefined;
+  /** undefined: there are no routes for upgrades. */
+  readonly upgrades?: UpgradeRouter | undefined;
   /** URLs of all replicas. Users receive them with each answer, to try another when one fails. */
   readonly replicaUrls?: (() => readonly string[]) | undefined;
   /** The answer of an instance to Prometheus. Rejects with a CodedError. */

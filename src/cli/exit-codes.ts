@@ -24,6 +24,7 @@ const BY_ERROR: Partial<Record<ErrorCode, ExitName>> = {
   invalid_request: 'usage',
   invalid_manifest: 'usage',
   invalid_config: 'usage',
+  invalid_package: 'usage',
   no_context: 'usage',
   unknown_kind: 'usage',
   too_large: 'usage',

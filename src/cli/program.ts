@@ -143,7 +143,7 @@ export async function runProgram(
 }
 
 /** Never suggested for a mistyped word, because their effect is large. */
-const DRASTIC = new Set(['up', 'recover', 'delete', 'remove', 'revoke']);
+const DRASTIC = new Set(['up', 'upgrade', 'recover', 'delete', 'remove', 'revoke']);
 
 /** Adds hints to the errors of commander. */
 function addHints(command: Command): void {

@@ -16,7 +16,6 @@ import { Agent, type AgentInit } from '../core/agent/agent.ts';
 import type { AgentEffect, AgentInput } from '../core/agent/contract.ts';
 import type { StoredAssignments } from '../core/agent/stored-assignments.ts';
 import { unreachable } from '../core/base/assert.ts';
-import type { BlobReference } from '../core/model/artifact.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { LabelChanges } from '../core/model/labels.ts';
 import { type NodeUse, READING_MS } from '../core/model/node-use.ts';
@@ -99,7 +98,7 @@ export class AgentDriver {
   readonly #starts: StartTracker;
   readonly #labels: NodeLabels;
   readonly #secrets: SecretOpener;
-  readonly #artifacts: ArtifactLoader;
+  readonly artifacts: ArtifactLoader;
   readonly #runner: InstanceRunner;
   readonly #health: HealthChecker;
   readonly #usage: UsageMeter;
@@ -160,7 +159,7 @@ export class AgentDriver {
       assignments: () => [...this.core.assignments, ...this.tasks.assignments],
       outputs: () => this.tasks.outputs,
     });
-    this.#artifacts = artifacts;
+    this.artifacts = artifacts;
     this.#objects = new ObjectSockets(components.objects, artifacts);
     this.#runner = new InstanceRunner({
       networks: this.#networks,
@@ -241,11 +240,6 @@ export class AgentDriver {
     ]);
   }
 
-  /** Of an output file of a task, for the parent. */
-  readBlob(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
-    return this.#artifacts.read(blob, from);
-  }
-
   /** Rejects with `conflict` while an instance has it. `owner`: see `volumeOwner`. */
   async removeVolume(owner: string, name: string): Promise<void> {
     const user = this.core.assignments.find(
@@ -270,7 +264,7 @@ export class AgentDriver {
         if (message.tasks) this.tasks.received(message.tasks);
         const stopped = new Set(message.tasks?.stop);
         const isTaskWanted = (id: string) => this.tasks.has(id) && !stopped.has(id);
-        this.#artifacts.cancelUnless((id) => this.core.isStartWanted(id) || isTaskWanted(id));
+        this.artifacts.cancelUnless((id) => this.core.isStartWanted(id) || isTaskWanted(id));
         if (message.contents) this.#contents.received(message.contents);
       },
       streamRequested: (id) => this.#components.onStreamRequest(id),

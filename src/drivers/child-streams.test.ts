@@ -25,6 +25,13 @@ it('accepts a stream only from the child that was asked for it', async () => {
   expect(streams.expects(id, 'n1')).toBe(false);
 });
 
+it('asks a child again that has connected meanwhile', () => {
+  const { streams, requested } = setUp();
+  for (const child of ['n1', 'n2']) void streams.dial(child);
+  streams.repeat('n2');
+  expect(requested).toEqual(['stream-0', 'stream-1', 'stream-1']);
+});
+
 it('survives a stream that fails before its user listens', async () => {
   const { streams, requested } = setUp();
   const dialled = streams.dial('n1');

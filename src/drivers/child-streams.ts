@@ -60,6 +60,12 @@ export class ChildStreams {
     });
   }
 
+  /** Call it when a child has connected. It has missed the requests from while it was away. */
+  repeat(child: string): void {
+    for (const [id, pending] of this.#pending)
+      if (pending.child === child) this.#components.request(child, id);
+  }
+
   /** Whether this child has been asked for this stream. To be checked before an upgrade. */
   expects(id: string, child: string): boolean {
     return this.#pending.get(id)?.child === child;

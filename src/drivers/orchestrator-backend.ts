@@ -8,6 +8,7 @@ import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
 import { kindNamed } from '../core/kinds/registry.ts';
 import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
 import { CodedError } from '../core/model/errors.ts';
+import { versionOf } from '../core/model/features.ts';
 import type { TokenRecord } from '../core/model/membership.ts';
 import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { OperationView } from '../core/model/operation.ts';
@@ -111,7 +112,7 @@ export class OrchestratorBackend {
       name: state.name,
       level: parentUrl === null ? 'root' : 'cluster',
       epoch: state.epoch,
-      software,
+      software: versionOf(software),
       startedAtMs,
       parent:
         parentUrl === null

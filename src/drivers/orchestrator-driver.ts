@@ -13,6 +13,7 @@ import type { PortFailure } from '../core/model/publish.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { TaskReport } from '../core/model/task-messages.ts';
 import type { EventView } from '../core/model/views.ts';
+import type { NewEvent } from '../core/orchestrator/changes.ts';
 import type { OrchestratorEffect, OrchestratorInput } from '../core/orchestrator/contract.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import type { Verdict } from '../core/swim/contract.ts';
@@ -50,6 +51,7 @@ export interface OrchestratorDriverComponents {
   readonly onVouched?: (member: string, isAlive: boolean) => void;
   /** Stores the output files of a task, and then calls `outputsFetched`. */
   readonly onOutputs?: (child: string, report: TaskReport) => void;
+  readonly onChildConnected?: (child: string) => void;
   /** Log entries or a snapshot have been applied to the state. */
   readonly onStateChanged?: () => void;
   /** The log has failed for good. The process should end. */
@@ -142,8 +144,10 @@ export class OrchestratorDriver {
       if (isServing && !this.#isServing) {
         this.#isServing = true;
         await downlink.open({
-          received: (child, message) =>
-            this.#take({ type: 'childMessageReceived', child, message }),
+          received: (child, message) => {
+            this.#take({ type: 'childMessageReceived', child, message });
+            if (message.type === 'hello') this.#components.onChildConnected?.(child);
+          },
           closed: (child) => this.#take({ type: 'childLinkClosed', child }),
         });
       } else if (hasParentSession && !this.#isSpeakingToParent) {
@@ -202,6 +206,14 @@ export class OrchestratorDriver {
   /** The node of this replica has heard it. */
   gossipHeard(verdict: Verdict): void {
     this.#take({ type: 'gossipHeard', verdict });
+  }
+
+  recordEvent(event: NewEvent): void {
+    this.#take({ type: 'operatorActed', event });
+  }
+
+  restartExpected(child: string): void {
+    this.#take({ type: 'restartExpected', child });
   }
 
   watch(watcher: OrchestratorWatcher): () => void {

@@ -1,5 +1,6 @@
 /** Starts the agent of this machine, with its runtimes, its capacity and its link to the parent. */
 import { existsSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { ContainerRuntime } from '../adapters/docker/container-runtime.ts';
@@ -55,6 +56,8 @@ export interface RunningAgent {
   readonly runtimes: readonly (Detection & { readonly name: string })[];
   readLogs(id: string, query: LogQuery): AsyncIterable<Uint8Array>;
   readBlob(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
+  /** From the parent, unless it is here. */
+  fetchBlob(blob: BlobReference): Promise<AsyncIterable<Uint8Array>>;
   /** Deletes the data. Rejects with `conflict` while an instance uses it. */
   removeVolume(owner: string, name: string): Promise<void>;
   serveTunnel(socket: Duplex, head: Buffer): Promise<void>;
@@ -139,7 +142,8 @@ export async function startAgent(
       if (removed === null) throw new CodedError('not_found', `instance ${id}`);
       return endOf(removed, query);
     },
-    readBlob: (blob, from) => driver.readBlob(blob, from),
+    readBlob: (blob, from) => driver.artifacts.read(blob, from),
+    fetchBlob: (blob) => driver.artifacts.fetch(blob),
     removeVolume: (owner, name) => driver.removeVolume(owner, name),
     serveTunnel: (socket, head) => connections.serve(socket, head),
     connections: () => connections.views(),
@@ -311,7 +315,10 @@ export async function* emptyIfMissing(logs: AsyncIterable<Uint8Array>): AsyncGen
 }
 
 /** Answers the parent's requests for output and files, over connections that this node dials. */
-export function serveStreams(running: () => RunningAgent | null): ChildHttp {
+export function serveStreams(
+  running: () => RunningAgent | null,
+  upgrade?: (order: IncomingMessage, agent: RunningAgent) => Promise<unknown>,
+): ChildHttp {
   const agent = (): RunningAgent => {
     const present = running();
     if (!present) throw new CodedError('unavailable', 'the node is starting');
@@ -321,6 +328,7 @@ export function serveStreams(running: () => RunningAgent | null): ChildHttp {
     readLogs: (id, query) => agent().readLogs(id, query),
     readBlob: async (blob, from) => agent().readBlob(blob, from),
     removeVolume: async (owner, name) => agent().removeVolume(owner, name),
+    upgrade: upgrade && (async (order) => upgrade(order, agent())),
     readConnections: async () => agent().connections(),
     serveTunnel: (socket, head) => {
       const present = running();

@@ -10,6 +10,12 @@ export const NODE_COMMANDS: readonly CommandEntry[] = [
     load: () => import('./up-command.ts'),
   },
   {
+    name: 'upgrade',
+    group: 'Nodes and clusters:',
+    summary: 'bring a new version of tendril to all nodes',
+    load: () => import('./upgrade-command.ts'),
+  },
+  {
     name: 'recover',
     group: 'Recovery and certificates:',
     summary: 'continue with one replica after the loss of a majority',

@@ -29,6 +29,7 @@ import type { Relay } from './relay.ts';
 import type { ReplicaEvents } from './replica-events.ts';
 import { RequestRouter } from './request-router.ts';
 import type { Subsystem } from './subsystem.ts';
+import type { UpgradeService } from './upgrade-service.ts';
 
 export interface OrchestratorApiComponents extends ApiBackendComponents, JoinServicesComponents {
   readonly logger: Logger;
@@ -38,6 +39,7 @@ export interface OrchestratorApiComponents extends ApiBackendComponents, JoinSer
   readonly events: ReplicaEvents;
   readonly parent: ParentConnection;
   readonly relay: Relay;
+  readonly upgrades: UpgradeService;
 }
 
 export interface OrchestratorApiInit extends JoinServicesInit {
@@ -71,6 +73,7 @@ export class OrchestratorApi implements Subsystem {
       formations: createFormationService(this.#components, this.#init),
       replicas: createReplicaJoinService(this.#components, this.#init),
       blobs: artifacts,
+      upgrades: this.#components.upgrades,
       serveTunnel: (socket, head) => this.#components.relay.serveParent(socket, head),
       replicaUrls: () => core.orchestrators(),
       readInstanceMetrics: (id, signal) => readInstanceMetrics(this.#components, id, signal),

@@ -101,6 +101,7 @@ export async function createReplica(
       parent: null, // parent-connection.ts adds it
       onStreamRequest: (id) => events.emit('streamRequested', id),
       onLeadershipChanged: () => events.emit('groupChanged'),
+      onChildConnected: (child) => events.emit('childConnected', child),
       onOutputs: (child, report) => events.emit('outputsReported', child, report),
       onVouched: (member, isAlive) => events.emit('vouched', member, isAlive),
       onStateChanged: () => events.emit('stateChanged'),

@@ -25,6 +25,7 @@ import { ReplicaIdentity } from './replica-identity.ts';
 import { ReplicaMaintenance } from './replica-maintenance.ts';
 import type { NodeComponents, NodeSettings } from './run-node.ts';
 import { startSubsystems } from './subsystem.ts';
+import { UpgradeService } from './upgrade-service.ts';
 
 export interface RunningOrchestrator {
   readonly port: number;
@@ -55,6 +56,7 @@ export async function startOrchestrator(
       request: (child, stream) => driver.requestStream(child, stream),
     }),
   };
+  replica.events.on('childConnected', (child) => shared.streams.repeat(child));
   const parent = new ParentConnection(
     { ...shared, cluster: settings.cluster },
     orchestratorName(profile),
@@ -65,8 +67,9 @@ export async function startOrchestrator(
   const wakeService = (name: string) => api.wakeService(name, null);
   const relay = new Relay({ ...shared, parent, wakeService });
   const published = new PublishedServices({ ...shared, ownPort: () => port.server.port }, profile);
+  const upgrades = new UpgradeService({ ...shared, artifacts }, settings);
   const api = new OrchestratorApi(
-    { ...shared, artifacts, parent, localNode, published, relay },
+    { ...shared, artifacts, parent, localNode, published, relay, upgrades },
     init,
   );
   const port = new OrchestratorListener({ ...shared, api, localNode, relay }, profile);

@@ -17,6 +17,8 @@ export class ReplicaEvents extends EventEmitter<{
   stateChanged: [];
   /** This replica says in gossip whether another member is alive. */
   vouched: [member: string, isAlive: boolean];
+  /** A child has begun a session with this replica. */
+  childConnected: [child: string];
   /** A child has the output files of a task. */
   outputsReported: [child: string, report: TaskReport];
   /** The parent asks this replica to dial a stream with this id. */

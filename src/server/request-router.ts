@@ -26,6 +26,7 @@ const LOCAL_PATHS = new Set([
   '/v1/replicas',
   '/v1/replicas/renew',
   '/v1/replicas/secrets',
+  '/v1/replicas/upgrade',
   '/openapi.json',
 ]);
 /** So are files of artifacts, which children and other replicas fetch with their certificates. */

@@ -7,6 +7,7 @@ import type { InstanceHome, RunningAgent } from './agent.ts';
 import type { ClusterListener } from './cluster-listener.ts';
 import { isAnyAddress, parseListen } from './listen.ts';
 import type { Profile } from './profile.ts';
+import type { Upgrader } from './upgrader.ts';
 import { startWorker } from './worker.ts';
 
 export interface NodeComponents {
@@ -24,6 +25,8 @@ export interface NodeSettings {
   /** The cluster that the node founds. */
   readonly formation?: Formation | undefined;
   readonly software: string;
+  /** The same one at each call. */
+  readonly openUpgrader: () => Promise<Upgrader>;
   readonly dockerHost: string | undefined;
   readonly certificateLifetimeMs: number | undefined;
   /** The node cannot go on. The process should end. */

@@ -1,14 +1,18 @@
 /** `tendril up` */
 import type { Command } from 'commander';
-import { chooseDataDirectory } from '../adapters/file-store/data-directory.ts';
+import { chooseDataDirectory } from '../adapters/file-store/choose-directory.ts';
 import { jsonLogger, LOG_LEVELS, textLogger } from '../adapters/log-lines/logger.ts';
+import { systemClock } from '../adapters/system-clock/clock.ts';
+import { takeLaunch } from '../adapters/versions/launch.ts';
 import { Exit } from '../cli/exit-codes.ts';
 import { addExamples } from '../cli/options.ts';
 import type { Shell } from '../cli/shell.ts';
+import { onTrial } from '../core/model/features.ts';
 import type { Logger } from '../ports/logger.ts';
 import { type RunningNode, up } from './up.ts';
 import { addFlags, oneOf, parseFlags, type UpFlags } from './up-flags.ts';
 import { describeContext, describeNode, writeContext } from './up-summary.ts';
+import type { Upgrader } from './upgrader.ts';
 
 export function register(program: Command, shell: Shell): void {
   const command = program
@@ -41,12 +45,31 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
   // The node may be stopped while it starts.
   shell.interrupted.addEventListener('abort', () => stopped.abort(), { once: true });
   if (shell.interrupted.aborted) stopped.abort();
+  const launch = takeLaunch();
+  const { previous } = launch;
+  if (previous !== undefined) stopWithLauncher(() => stopped.abort());
+  let replaceProcess = (): void => undefined;
+  let upgrader: Promise<Upgrader> | undefined;
+  const restart = (replace: () => never) => {
+    replaceProcess = replace;
+    stopped.abort();
+  };
   const { DOCKER_HOST: dockerHost } = shell.env;
   const node = await up(
     { ...parseFlags(flags), directory, token, environmentToken, dockerHost },
     {
       loggerOf,
-      software: shell.software,
+      software: previous === undefined ? shell.software : onTrial(shell.software, previous),
+      openUpgrader: (logger) => {
+        upgrader ??= import('./upgrader.ts').then(
+          ({ Upgrader }) =>
+            new Upgrader(
+              { clock: systemClock, logger, restart },
+              { directory, launch, version: shell.software },
+            ),
+        );
+        return upgrader;
+      },
       onFailure: (error) => {
         failure ??= error;
         stopped.abort();
@@ -57,6 +80,7 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
   const logger = loggerOf(name);
   const context = await announce(node, flags, shell, logger);
   logger.info({ name, api: node.api?.url ?? '', context }, 'up');
+  if (launch.failure !== undefined) logger.warn({ problem: launch.failure }, 'upgrade failed');
   await untilAborted(stopped.signal);
   if (failure !== null) {
     // Closing may fail for the same reason, usually the disk, so this comes first.
@@ -66,7 +90,14 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
   }
   logger.info({}, 'going down; instances keep running');
   await node.close();
+  if (!shell.interrupted.aborted) replaceProcess();
   throw new Exit('ok');
+}
+
+/** A version on trial must not outlive the launcher that watches it. */
+function stopWithLauncher(stop: () => void): void {
+  process.once('disconnect', stop);
+  process.channel?.unref();
 }
 
 function createLoggers(flags: UpFlags, shell: Shell): (node: string) => Logger {

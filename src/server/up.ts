@@ -6,17 +6,20 @@ import { join } from 'node:path';
 import { openDataDirectory } from '../adapters/file-store/data-directory.ts';
 import { FileStore } from '../adapters/file-store/store.ts';
 import { systemClock } from '../adapters/system-clock/clock.ts';
+import { isOnTrial } from '../core/model/features.ts';
 import { closeAll } from '../drivers/close-all.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { Store } from '../ports/store.ts';
 import { type Profile, readProfile, writeProfile } from './profile.ts';
 import { type NodeParts, runNode } from './run-node.ts';
 import { type UpOptions, updateProfile } from './update-profile.ts';
+import type { Upgrader } from './upgrader.ts';
 
 export interface UpContext {
   /** Returns the logger for the node with this name. */
   readonly loggerOf: (node: string) => Logger;
   readonly software: string;
+  readonly openUpgrader: (logger: Logger) => Promise<Upgrader>;
   readonly onFailure: (error: Error) => void;
 }
 
@@ -29,19 +32,23 @@ export interface RunningNode extends Omit<NodeParts, 'stop'> {
 
 /** If it rejects with a CodedError, everything is released. */
 export async function up(options: UpOptions, context: UpContext): Promise<RunningNode> {
-  const directory = await openDataDirectory(options.directory);
+  const directory = await openDataDirectory(options.directory, {
+    isOnTrial: isOnTrial(context.software),
+  });
   try {
     const store = new FileStore(join(directory.path, 'documents'));
     const clock = systemClock;
     const stored = await readProfile(store);
     const profile = await updateProfile({ store, clock }, options, stored);
+    const logger = context.loggerOf(profile.name);
     const { stop, ...parts } = await runNode(
-      { store, clock, logger: context.loggerOf(profile.name) },
+      { store, clock, logger },
       {
         profile,
         directory: directory.path,
         machine: { directory: directory.path, uid: profile.uid },
         software: context.software,
+        openUpgrader: () => context.openUpgrader(logger),
         dockerHost: options.dockerHost,
         certificateLifetimeMs: options.certificateLifetimeMs,
         onFailure: context.onFailure,

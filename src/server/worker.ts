@@ -49,7 +49,10 @@ class WorkerAgent implements Subsystem {
   readonly #components: WorkerAgentComponents;
   readonly #settings: NodeSettings;
   #agent: RunningAgent | null = null;
-  readonly #http = serveStreams(() => this.#agent);
+  readonly #http = serveStreams(
+    () => this.#agent,
+    async (order, agent) => (await this.#settings.openUpgrader()).receive(order, agent.fetchBlob),
+  );
 
   constructor(components: WorkerAgentComponents, settings: NodeSettings) {
     this.#components = components;

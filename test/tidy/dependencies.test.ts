@@ -40,6 +40,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'core/formation': core('base', 'model', 'capacity'),
   'core/tasks': core('artifacts', 'base', 'model', 'capacity', 'formation'),
   'core/artifacts': core('base', 'model'),
+  'core/upgrade': core('base', 'model'),
   'core/connections': core('base', 'model'),
   'core/kinds': core('base', 'formation', 'model', 'orchestrator', 'tasks'),
   'core/orchestrator': core(
@@ -84,6 +85,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'adapters/tls': adapter('@peculiar/x509', 'reflect-metadata'),
   'adapters/udp': adapter(),
   'adapters/user-positions': adapter('mmdb-lib'),
+  'adapters/versions': adapter('koffi'),
   'adapters/webhook': adapter(),
   drivers: { modules: ['core', 'ports', 'async'], packages: ['zod/mini'], node: true },
   sim: {
@@ -97,7 +99,7 @@ const rules: Readonly<Record<string, Rule>> = {
     node: true,
   },
   cli: {
-    modules: ['core/base', 'core/formation', 'core/kinds', 'core/model', 'api'],
+    modules: ['core/base', 'core/formation', 'core/kinds', 'core/model', 'core/upgrade', 'api'],
     packages: ['zod/mini', 'cli-table3', 'commander', 'diff', 'picocolors', 'yaml'],
     node: true,
   },
@@ -118,6 +120,11 @@ const rules: Readonly<Record<string, Rule>> = {
       'adapters/docker',
     ],
     packages: ['zod/mini'],
+    node: true,
+  },
+  'launcher.ts': {
+    modules: ['core/base', 'adapters/file-store', 'adapters/versions'],
+    packages: [],
     node: true,
   },
   'main.ts': { modules: ['adapters', 'cli', 'server'], packages: [], node: false },

@@ -17,7 +17,8 @@ import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { buildProgram, type ProgramRun, runProgram } from '../../../test/rig/child-program.ts';
 import { until } from '../../../test/rig/until.ts';
-import { chooseDataDirectory, type HostEnvironment, openDataDirectory } from './data-directory.ts';
+import { chooseDataDirectory, type HostEnvironment } from './choose-directory.ts';
+import { openDataDirectory } from './data-directory.ts';
 import { lockDirectory } from './directory-lock.ts';
 import { FileStore } from './store.ts';
 
@@ -157,6 +158,8 @@ describe('opening', () => {
   it('accepts format 1 and increases it, so that an older version refuses the directory', async () => {
     const file = join(root, 'format.json');
     await writeFile(file, '{"format":1}');
+    await expect(openDataDirectory(root, { isOnTrial: true })).rejects.toThrow('by hand');
+    expect(await readFile(file, 'utf8')).toBe('{"format":1}');
     await (await openDataDirectory(root)).release();
     expect(JSON.parse(await readFile(file, 'utf8'))).toEqual({ format: 2 });
   });

@@ -1,12 +1,11 @@
 /**
- * Opens the directory with all data of a node. It chooses and creates the directory, locks it for
- * this process, and checks its format. Other modules define its content.
+ * Opens the directory with all data of a node. It creates the directory, locks it for this
+ * process, and checks its format. Other modules define its content.
  */
 
 import { constants } from 'node:fs';
 import { access, readdir, stat } from 'node:fs/promises';
-import { homedir } from 'node:os';
-import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import * as z from 'zod/mini';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -16,7 +15,6 @@ import {
   makePrivateDirectory,
   readWhole,
   replaceFile,
-  systemCode,
   temporaryName,
 } from './files.ts';
 
@@ -42,49 +40,16 @@ export interface DataDirectory {
   release(): Promise<void>;
 }
 
-export interface DirectoryOptions {
-  /** `--data-dir`. */
-  readonly option?: string | undefined;
-  readonly environment: Readonly<Record<string, string | undefined>>;
-}
-
-/** The surroundings on which the choice depends. Tests provide their own. */
-export interface HostEnvironment {
-  readonly isRoot: boolean;
-  readonly systemDirectory: string;
-  homeDirectory(): string;
-}
-
-const thisMachine: HostEnvironment = {
-  isRoot: process.getuid?.() === 0,
-  systemDirectory: '/var/lib/tendril',
-  homeDirectory: homedir,
-};
-
-/**
- * Chooses, in this order: `--data-dir`, TENDRIL_DATA_DIR, /var/lib/tendril for root if it is
- * writable, the directory of the XDG specification. Returns an absolute path.
- */
-export async function chooseDataDirectory(
-  { option, environment }: DirectoryOptions,
-  machine: HostEnvironment = thisMachine,
-): Promise<string> {
-  const wanted = option ?? environment.TENDRIL_DATA_DIR;
-  if (wanted) return resolve(wanted);
-  if (machine.isRoot && (await canWrite(machine.systemDirectory))) return machine.systemDirectory;
-  const xdg = environment.XDG_DATA_HOME;
-  // The XDG specification requires that relative paths are ignored.
-  return xdg && isAbsolute(xdg)
-    ? join(xdg, 'tendril')
-    : join(machine.homeDirectory(), '.local/share/tendril');
-}
-
 /**
  * Creates the directory if it is missing. Rejects with data_dir_locked, _newer, _corrupt,
  * _read_only, _shared (other users can write to it), _foreign (it has other content) or disk_full.
- * It has changed nothing then.
+ * It has changed nothing then. A version on trial refuses an older format, because the old version
+ * could not return after the change (ADR 0035).
  */
-export async function openDataDirectory(directory: string): Promise<DataDirectory> {
+export async function openDataDirectory(
+  directory: string,
+  { isOnTrial = false } = {},
+): Promise<DataDirectory> {
   const path = resolve(directory);
   await makePrivateDirectory(path);
   await access(path, constants.R_OK | constants.W_OK | constants.X_OK).catch((error: unknown) => {
@@ -93,7 +58,7 @@ export async function openDataDirectory(directory: string): Promise<DataDirector
   await checkOwner(path);
   const release = await lockDirectory(path);
   try {
-    await checkFormat(path);
+    await checkFormat(path, isOnTrial);
   } catch (error) {
     await release();
     throw error;
@@ -128,7 +93,7 @@ async function checkOwner(path: string): Promise<void> {
     );
 }
 
-async function checkFormat(path: string): Promise<void> {
+async function checkFormat(path: string, isOnTrial: boolean): Promise<void> {
   const content = await readWhole(join(path, FORMAT_FILE), FORMAT_FILE_BYTES);
   if (content === null) {
     const others = (await readdir(path)).filter(
@@ -148,6 +113,11 @@ async function checkFormat(path: string): Promise<void> {
       'data_dir_newer',
       `${path} has format ${format}, this version reads ${FORMAT_VERSION}`,
     );
+  if (format < FORMAT_VERSION && isOnTrial)
+    throw new CodedError(
+      'conflict',
+      `this version changes the format of ${path}, so it has to be installed by hand`,
+    );
   // This comes before all other writes, so that older versions refuse the directory from now on.
   if (format < FORMAT_VERSION) await writeFormat(path);
 }
@@ -158,16 +128,4 @@ async function writeFormat(path: string): Promise<void> {
     FORMAT_FILE,
     Buffer.from(`${JSON.stringify({ format: FORMAT_VERSION })}\n`),
   );
-}
-
-async function canWrite(directory: string): Promise<boolean> {
-  for (const path of [directory, dirname(directory)]) {
-    try {
-      await access(path, constants.W_OK);
-      return true;
-    } catch (error) {
-      if (systemCode(error) !== 'ENOENT') return false;
-    }
-  }
-  return false;
 }

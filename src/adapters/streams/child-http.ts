@@ -19,6 +19,7 @@ const LOGS_PATH = /^\/v1\/instances\/([a-z0-9][a-z0-9.-]{0,126})\/logs$/;
 const TAIL_LINES_MAX = 1_000_000;
 
 const VOLUME_PATH = /^\/v1\/volumes\/(.+)$/;
+const UPGRADE_PATH = '/v1/upgrade';
 const BLOB_PATH = /^\/v1\/blobs\/([0-9a-f]{64})$/;
 
 /** What the parent can ask for. All methods throw a CodedError if the node does not have it. */
@@ -31,6 +32,8 @@ export interface NodeContentsReader {
   removeVolume(owner: string, name: string): Promise<void>;
   /** Of the instances of this node with services. */
   readConnections(): Promise<readonly ConnectionView[]>;
+  /** Takes an order of an upgrade. Undefined in a replica, which takes them at its API. */
+  readonly upgrade?: ((order: IncomingMessage) => Promise<unknown>) | undefined;
   /** For connections with the instances of this node. */
   serveTunnel(socket: Duplex, head: Buffer): void;
 }
@@ -82,6 +85,12 @@ async function answer(
     await reader.removeVolume(owner, name);
     response.writeHead(200, { 'content-type': 'application/json' });
     response.end('{}');
+    return;
+  }
+  if (request.method === 'POST' && url.pathname === UPGRADE_PATH && reader.upgrade) {
+    const report = await reader.upgrade(request);
+    response.writeHead(200, { 'content-type': 'application/json' });
+    response.end(JSON.stringify(report));
     return;
   }
   if (request.method !== 'GET') throw new CodedError('not_found', url.pathname);

@@ -12,6 +12,7 @@ import { formationLimits } from './formation-limits.ts';
 import { gossipLimits } from './gossip-limits.ts';
 import { logLimits } from './log-limits.ts';
 import { taskLimits } from './task-limits.ts';
+import { upgradeLimits } from './upgrade-limits.ts';
 import { userLimits } from './user-limits.ts';
 
 export const limits = {
@@ -111,6 +112,7 @@ export const limits = {
   ...formationLimits,
   ...taskLimits,
   ...artifactLimits,
+  ...upgradeLimits,
   ...alertLimits,
   ...connectionLimits,
   ...configLimits,

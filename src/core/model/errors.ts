@@ -24,6 +24,11 @@ const table = {
     message: 'The configuration file of the command line is not valid',
     hint: 'Correct the file, or use another one: TENDRIL_CONFIG=FILE.',
   },
+  invalid_package: {
+    status: 400,
+    message: 'The package cannot be used',
+    hint: 'Use the .tgz file that `npm run package` builds.',
+  },
   unknown_kind: {
     status: 400,
     message: 'Unknown kind of resource',

@@ -23,9 +23,32 @@ export const FEATURES = [
 ] as const;
 export type Feature = (typeof FEATURES)[number];
 
+/** Marks a program that may have to give way to its predecessor (ADR 0035). */
+const TRIAL = 'trial';
+
+/**
+ * The version of a program on trial. It has only the features of `previous`, because that program
+ * has to understand the log and the assignments if it returns (UP6).
+ */
+export function onTrial(version: string, previous: string): string {
+  return `${version}+${[TRIAL, ...commonFeatures([previous])].join('.')}`;
+}
+
+export function isOnTrial(software: string): boolean {
+  return software.split('+')[1]?.split('.')[0] === TRIAL;
+}
+
+/** What the program with this version may use. */
+export function ownFeatures(version: string): readonly Feature[] {
+  return isOnTrial(version) ? commonFeatures([version]) : FEATURES;
+}
+
+/** What the program announces: its own features, as far as they are among `features`. */
 export function withFeatures(version: string, features: readonly Feature[] = FEATURES): string {
-  if (features.length === 0) return version;
-  return `${version}${version.includes('+') ? '.' : '+'}${features.join('.')}`;
+  const announced = ownFeatures(version).filter((feature) => features.includes(feature));
+  return announced.length === 0
+    ? versionOf(version)
+    : `${versionOf(version)}+${announced.join('.')}`;
 }
 
 /** `software`: a version, with the features that its program has announced. */

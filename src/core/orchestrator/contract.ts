@@ -11,7 +11,7 @@ import type { PlacementPolicyName, Position } from '../model/service.ts';
 import type { TaskReport } from '../model/task-messages.ts';
 import type { EventView } from '../model/views.ts';
 import type { Verdict } from '../swim/contract.ts';
-import type { RequestAnswer } from './changes.ts';
+import type { NewEvent, RequestAnswer } from './changes.ts';
 import type { Hash } from './decision-chain.ts';
 import type { NextStart } from './task-schedules.ts';
 
@@ -35,6 +35,10 @@ export type OrchestratorInput =
     }
   | { readonly type: 'childMessageReceived'; readonly child: string; readonly message: UpMessage }
   | { readonly type: 'childLinkClosed'; readonly child: string }
+  /** The child may be away for `limits.restartLeaseMs`, and its instances keep running. */
+  | { readonly type: 'restartExpected'; readonly child: string }
+  /** An action that needs no entry of the log. */
+  | { readonly type: 'operatorActed'; readonly event: NewEvent }
   /** On demand: what another replica observes of its children. */
   | { readonly type: 'peerReported'; readonly peer: string; readonly report: PeerReport }
   /** On demand: the names of all replicas that this one is connected with. */

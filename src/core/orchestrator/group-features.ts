@@ -27,6 +27,9 @@ export class GroupFeatures {
   #common(): readonly Feature[] {
     const { init, state } = this.#context;
     const others = [...state.replicas.values()].filter(({ id }) => id !== init.replica?.id);
-    return commonFeatures(others.map(({ software = '' }) => software));
+    return commonFeatures([
+      withFeatures(init.software),
+      ...others.map(({ software = '' }) => software),
+    ]);
   }
 }

@@ -15,6 +15,7 @@
  *      that has failed, so its silence counts from when the connection to a peer was last lost.
  */
 import { backOffMs } from '../base/back-off.ts';
+import { limits } from '../base/limits.ts';
 import type { Hello, InstanceReport, Report } from '../model/messages.ts';
 import type { PeerReport } from '../model/peer-report.ts';
 import { HEARTBEAT_MS, heartbeatMsFor } from './failure-detection.ts';
@@ -84,6 +85,7 @@ export class Observations {
   shiftClock(ms: number): void {
     for (const link of this.children.values()) {
       link.lastHeardMs += ms;
+      link.restartEndsMs += ms;
       for (const run of link.runs.values()) run.sinceMs += ms;
     }
     for (const byChild of this.#refusals.values()) {
@@ -151,6 +153,11 @@ export class Observations {
       link.runs.delete(id);
     }
     return true;
+  }
+
+  restartExpected(child: string, nowMs: number): void {
+    const link = this.children.get(child);
+    if (link) link.restartEndsMs = nowMs + limits.restartLeaseMs;
   }
 
   /** With this replica, or with another one. */

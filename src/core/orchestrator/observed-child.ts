@@ -47,6 +47,8 @@ export interface ObservedChild {
   heartbeatMs: number;
   /** The interval that it was last sent. */
   sentHeartbeatMs: number;
+  /** Until then it restarts for an upgrade, so its work is not lost (ADR 0035, UP5). */
+  restartEndsMs: number;
   /** Whether it has connected since this replica began to observe. */
   hasConnected: boolean;
   /** On demand: the replica that has its session. Null if that is this one. */
@@ -77,6 +79,7 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
     lastHeardMs: startedAtMs,
     heartbeatMs: HEARTBEAT_MS,
     sentHeartbeatMs: HEARTBEAT_MS,
+    restartEndsMs: -Infinity,
     hasConnected: false,
     via: null,
     isMissed: false,

@@ -50,6 +50,7 @@ import { ParentSession } from './parent-session.ts';
 import { Placer } from './placer.ts';
 import { PoolIndex } from './pool-index.ts';
 import { ProposalTracker } from './proposal-tracker.ts';
+import { type ChangeReaders, publishChanges } from './publish-changes.ts';
 import { ReconcileQueue } from './reconcile-queue.ts';
 import type { Rounds } from './rounds.ts';
 import { serviceDirectory } from './service-directory.ts';
@@ -79,6 +80,7 @@ export class Orchestrator {
   readonly #features: GroupFeatures;
   readonly #children: ChildSessions;
   readonly #siblings: SiblingGrids;
+  readonly #readers: ChangeReaders;
   /** The log has been read, so its next entries are new. */
   #isReady = false;
   #isInformed = false;
@@ -110,6 +112,10 @@ export class Orchestrator {
     this.#role = isOnDemand ? new OnDemandRole(parts) : new StandingRole(context);
     this.#children = new ChildSessions(context, this.#role, this.#taskRounds.sessions);
     this.#siblings = new SiblingGrids(context);
+    this.#readers = {
+      ...{ context, children: this.#children, role: this.#role, tasks: this.#taskRounds.sessions },
+      resourceRounds: [this.#formationRounds, this.#alertRounds],
+    };
     this.pool = new PoolIndex(context);
   }
 
@@ -245,6 +251,12 @@ export class Orchestrator {
       case 'childLinkClosed':
         this.#children.linkClosed(input.child);
         return;
+      case 'restartExpected':
+        this.#context.observations.restartExpected(input.child, this.#context.nowMs);
+        return;
+      case 'operatorActed':
+        this.#context.addEvent(input.event);
+        return;
       case 'peerReported':
         this.#role.peerReported?.(input.peer, input.report);
         this.#taskRounds.sessions.peerReported(input.report.tasks ?? []);
@@ -300,7 +312,7 @@ export class Orchestrator {
       this.#proposals.committed(proposal, changes.answer);
     }
     this.#publishEvents(changes, logged);
-    this.#publishChanges(changes);
+    publishChanges(this.#readers, changes);
     this.#snapshots.entryApplied(index, data);
   }
 
@@ -308,30 +320,6 @@ export class Orchestrator {
   #publishEvents({ events }: AppliedChanges, { atMs, command }: LoggedCommand): void {
     if (this.#isReady) for (const event of events) this.#context.addEvent(event);
     else if (command.type === 'recovered') this.#context.addOnce(events, atMs);
-  }
-
-  #publishChanges(changes: AppliedChanges): void {
-    const { feed } = this.#context;
-    for (const id of changes.removedInstances) {
-      this.#context.observations.forgetInstance(id);
-      feed.instanceRemoved(id);
-    }
-    for (const key of changes.removedServices) feed.serviceRemoved(key);
-    this.#taskRounds.sessions.changed(changes.tasks);
-    if (changes.changedResources.size > 0)
-      for (const rounds of [this.#formationRounds, this.#alertRounds]) rounds.touch();
-    for (const name of changes.changedResources)
-      this.#context.emit({ type: 'changed', kind: 'resource', name });
-    for (const key of changes.changedServices) feed.serviceChanged(key);
-    for (const id of changes.changedInstances) feed.instanceChanged(id);
-    for (const child of changes.reassignedChildren) this.#children.desiredChanged(child);
-    if (changes.hasNewNodeContents) this.#children.contents.changed();
-    if (changes.capacityFreed) feed.capacityFreed();
-    if (changes.groupChanged) this.#children.groupChanged();
-    for (const child of changes.changedChildren) {
-      this.#role.childChanged?.(child);
-      feed.childChanged(child);
-    }
   }
 
   #leadershipChanged(leadership: Leadership): void {

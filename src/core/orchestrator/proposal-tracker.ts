@@ -4,7 +4,7 @@
  */
 import { must } from '../base/assert.ts';
 import { isEqual } from '../base/equal.ts';
-import { type Feature, featuresForRequest, hasFeature } from '../model/features.ts';
+import { type Feature, featuresForRequest, hasFeature, ownFeatures } from '../model/features.ts';
 import type { RequestAnswer } from './changes.ts';
 import { type Command, encodeCommand } from './commands.ts';
 import type { OrchestratorContext } from './context.ts';
@@ -95,12 +95,14 @@ export class ProposalTracker {
     this.#tickets.clear();
   }
 
-  /** This replica is not among them, even if its announcement is not committed yet. */
+  /** This replica counts with what it can do, even if its announcement is not committed yet. */
   #replicasWithout(feature: Feature): readonly string[] {
     const { init, state } = this.#context;
-    return [...state.replicas.values()]
+    const others = [...state.replicas.values()]
       .filter(({ id, software = '' }) => id !== init.replica?.id && !hasFeature(software, feature))
       .map(({ name }) => name);
+    if (ownFeatures(init.software).includes(feature)) return others;
+    return [init.replica?.name ?? init.name, ...others];
   }
 
   #takeTicket(proposal: number): number | undefined {

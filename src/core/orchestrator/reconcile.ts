@@ -106,7 +106,7 @@ function markLost(plan: ServicePlan): void {
     const lostMs = state.specOf(instance).disconnect.lostAfter ?? lostAfterMs(kind, link);
     const patienceMs = link.hasConnected ? lostMs : Math.max(lostMs, unseenLostAfterMs);
     const silent = !heard && nowMs - link.lastHeardMs > patienceMs;
-    if (silent && !instance.lost) {
+    if (silent && !instance.lost && nowMs >= link.restartEndsMs) {
       plan.decisions.push({ do: 'lose', instance: instance.id });
       plan.lost.add(instance.id);
     }

@@ -129,7 +129,8 @@ export class TaskRounds implements Rounds {
     return [...state.tasks.leases.children].flatMap((child): TaskStep[] => {
       const kind = state.children.get(child)?.record.kind;
       const link = observations.children.get(child);
-      const isLost = kind === undefined || (link && isGone(link, nowMs));
+      const isLost =
+        kind === undefined || (link && nowMs >= link.restartEndsMs && isGone(link, nowMs));
       return isLost ? [{ do: 'reclaim', child }] : [];
     });
   }

@@ -1,0 +1,26 @@
+/**
+ * What the launcher and a version of tendril tell each other, in the environment. A launcher stays
+ * installed for years, so the meaning of these names never changes (ADR 0035).
+ */
+export const LAUNCH = {
+  /** From the launcher: the version that was installed with it. */
+  installed: 'TENDRIL_LAUNCH_INSTALLED',
+  /** From the launcher: why the new version has failed its trial. */
+  failure: 'TENDRIL_LAUNCH_FAILURE',
+  /** To the launcher: the version to start on trial. */
+  next: 'TENDRIL_LAUNCH_NEXT',
+  /** From the old version to the version on trial: its number and its features. */
+  previous: 'TENDRIL_LAUNCH_PREVIOUS',
+} as const;
+
+/** The message of a version on trial to the launcher, when the operator has reached it. */
+export const CONFIRMED = 'confirmed';
+
+export type LaunchVariables = { readonly [Name in keyof typeof LAUNCH]?: string | undefined };
+
+/** Removes the variables, so that they apply to one start only. */
+export function takeLaunch(): LaunchVariables {
+  const entries = Object.entries(LAUNCH).map(([name, variable]) => [name, process.env[variable]]);
+  for (const variable of Object.values(LAUNCH)) delete process.env[variable];
+  return Object.fromEntries(entries);
+}

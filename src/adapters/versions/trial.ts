@@ -1,0 +1,52 @@
+/**
+ * Runs a new version as a child process, and watches it (ADR 0035).
+ *
+ *  UP4. A version stays only if it is confirmed in time. Its process has ended when the trial ends.
+ */
+import { spawn } from 'node:child_process';
+import { CONFIRMED } from './launch.ts';
+
+export interface TrialInit {
+  /** Arguments of Node. */
+  readonly words: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+  readonly timeoutMs: number;
+  /** Aborts when the operator stops the node. */
+  readonly stopped: AbortSignal;
+  /** Makes the version the current one. */
+  readonly accept: () => Promise<void>;
+}
+
+/** An orchestrator hands its leadership over before it ends. */
+const STOP_TIMEOUT_MS = 10_000;
+
+/** Resolves with the reason if the version has failed, and else with null. */
+export async function runTrial(init: TrialInit): Promise<string | null> {
+  const { accept, env, stopped, timeoutMs, words } = init;
+  const child = spawn(process.execPath, words, {
+    env,
+    stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
+  });
+  const ended = new Promise<string>((resolve) => {
+    child.on('error', (error) => resolve(`did not start (${error.message})`));
+    child.once('exit', (code, signal) => resolve(`ended with ${signal ?? `exit code ${code}`}`));
+  });
+  let timer: NodeJS.Timeout | undefined;
+  const verdict = new Promise<string | null>((resolve) => {
+    timer = setTimeout(resolve, timeoutMs, `did not report back within ${timeoutMs / 1000} s`);
+    stopped.addEventListener('abort', () => resolve('was stopped'), { once: true });
+    child.on('message', (message) => message === CONFIRMED && resolve(null));
+  });
+  const failure =
+    (await Promise.race([ended, verdict])) ??
+    (await accept().then(
+      () => null,
+      (error: Error) => `cannot be recorded (${error.message})`,
+    ));
+  clearTimeout(timer);
+  child.kill('SIGTERM');
+  timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
+  await ended;
+  clearTimeout(timer);
+  return failure;
+}

@@ -1,0 +1,85 @@
+/**
+ * The versions that upgrades have brought to a node, in `versions/` of its data directory. The
+ * file `current` names the last version that has passed its trial.
+ *
+ *  UP3. `current` changes atomically, and only after the whole version is on the disk. So a node
+ *      starts a version that has worked, whenever its power is cut.
+ */
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { VERSION_PATTERN } from '../../core/base/versions.ts';
+
+/** In a package. Installed launchers start it, so it never changes. */
+export const PROGRAM_PATH = 'dist/tendril.js';
+const CURRENT = 'current';
+
+export class VersionFolders {
+  readonly #dataDirectory: string;
+  readonly #directory: string;
+
+  constructor(dataDirectory: string) {
+    this.#dataDirectory = dataDirectory;
+    this.#directory = join(dataDirectory, 'versions');
+  }
+
+  programOf(version: string): string {
+    return join(this.#directory, version, PROGRAM_PATH);
+  }
+
+  /** Null if there is none, or if another user could have written it. */
+  current(): string | null {
+    try {
+      const { gid, mode, uid } = statSync(this.#dataDirectory);
+      const isShared = (mode & 0o002) !== 0 || ((mode & 0o020) !== 0 && gid !== uid);
+      if (uid !== process.geteuid?.() || isShared) return null;
+      const version = readFileSync(join(this.#directory, CURRENT), 'utf8').trim();
+      return VERSION_PATTERN.test(version) && existsSync(this.programOf(version)) ? version : null;
+    } catch {
+      return null; // the installed version starts, and reports what is wrong with the directory
+    }
+  }
+
+  async makeCurrent(version: string): Promise<void> {
+    const draft = join(this.#directory, `${CURRENT}.new`);
+    await writeDurably(draft, Buffer.from(`${version}\n`));
+    await rename(draft, join(this.#directory, CURRENT));
+    await sync(this.#directory);
+  }
+
+  async unpack(version: string, files: ReadonlyMap<string, Uint8Array>): Promise<void> {
+    const folders = new Set([this.#dataDirectory]);
+    for (const [name, content] of files) {
+      const path = join(this.#directory, version, name);
+      await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+      await writeDurably(path, content);
+      for (let up = dirname(path); !folders.has(up); up = dirname(up)) folders.add(up);
+    }
+    for (const folder of folders) await sync(folder);
+  }
+
+  /** Removes all other versions. */
+  async keepOnly(version: string): Promise<void> {
+    if (!existsSync(this.#directory)) return;
+    // An installed version may have superseded it. It must not name a version before its trial.
+    if (this.current() !== version) await rm(join(this.#directory, CURRENT), { force: true });
+    for (const name of await readdir(this.#directory))
+      if (name !== version && name !== CURRENT)
+        await rm(join(this.#directory, name), { recursive: true, force: true });
+  }
+}
+
+async function writeDurably(path: string, content: Uint8Array): Promise<void> {
+  const file = await open(path, 'w', 0o600);
+  try {
+    await file.writeFile(content);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+async function sync(folder: string): Promise<void> {
+  const handle = await open(folder, 'r');
+  await handle.sync().finally(() => handle.close());
+}

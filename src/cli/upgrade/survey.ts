@@ -1,0 +1,37 @@
+/** Finds the nodes that an upgrade can reach. */
+import { CodedError } from '../../core/model/errors.ts';
+import { isConnected } from '../../core/model/views.ts';
+import type { OrchestratorTree } from '../../core/upgrade/schedule.ts';
+import type { UpgradeClient } from '../api/upgrade-client.ts';
+import type { ClusterPath } from '../context/cluster-path.ts';
+
+/** Takes the path of a node or a cluster that cannot be reached. */
+export type PassOver = (path: ClusterPath, reason: string) => void;
+
+export async function survey(
+  client: UpgradeClient,
+  path: ClusterPath,
+  passOver: PassOver,
+): Promise<OrchestratorTree> {
+  const { clusters, nodes, replicas } = await client.members(path);
+  const isOnline = (name: string, isThere: boolean, reason = 'it is offline'): boolean => {
+    if (!isThere) passOver([...path, name], reason);
+    return isThere;
+  };
+  const replicaNames = new Set(replicas.map(({ name }) => name));
+  const workers = nodes
+    // A free node that is in use belongs to its formed cluster.
+    .filter(({ name, state }) => !replicaNames.has(name) && state !== 'used')
+    .filter((node) => isOnline(node.name, isConnected(node)));
+  const below: OrchestratorTree[] = [];
+  for (const cluster of clusters) {
+    if (!isOnline(cluster.name, isConnected(cluster), 'the whole cluster is offline')) continue;
+    try {
+      below.push(await survey(client, [...path, cluster.name], passOver));
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error;
+      passOver([...path, cluster.name], error.message);
+    }
+  }
+  return { path, workers: workers.map(({ name }) => name), replicas, clusters: below };
+}

@@ -1,0 +1,32 @@
+/** Version numbers of tendril (Semantic Versioning 2.0.0), without build metadata. */
+
+/** A version is also the name of a folder. */
+export const VERSION_PATTERN = /^\d{1,6}\.\d{1,6}\.\d{1,6}(?:-[0-9A-Za-z.-]{1,32})?$/;
+
+/** Precedence as in item 11 of the specification. */
+export function isNewer(version: string, other: string): boolean {
+  const [own, others] = [partsOf(version), partsOf(other)];
+  const order = compareParts(own.numbers, others.numbers);
+  if (order !== 0) return order > 0;
+  // A release is newer than its pre-releases.
+  if (own.preRelease.length === 0) return others.preRelease.length > 0;
+  return others.preRelease.length > 0 && compareParts(own.preRelease, others.preRelease) > 0;
+}
+
+function partsOf(version: string): { numbers: string[]; preRelease: string[] } {
+  const [, numbers = '', preRelease] = /^([^-]*)(?:-(.*))?$/.exec(version) ?? [];
+  return { numbers: numbers.split('.'), preRelease: preRelease?.split('.') ?? [] };
+}
+
+function compareParts(own: readonly string[], others: readonly string[]): number {
+  for (const [index, part] of own.entries()) {
+    const other = others[index];
+    if (other === undefined) return 1;
+    if (part === other) continue;
+    const [isNumber, isOtherNumber] = [/^\d+$/.test(part), /^\d+$/.test(other)];
+    if (isNumber && isOtherNumber) return Number(part) - Number(other);
+    if (isNumber !== isOtherNumber) return isNumber ? -1 : 1;
+    return part < other ? -1 : 1;
+  }
+  return own.length - others.length;
+}

@@ -1,0 +1,88 @@
+/**
+ * The order in which an upgrade reaches the nodes of a tree (ADR 0035).
+ *
+ *  UP1. A replica restarts only after all nodes below its orchestrator, and never together with
+ *      another replica of it. The leader is the last.
+ *  UP2. The first node of a cluster goes alone. So one replica fetches the package from the parent,
+ *      and the others fetch it from that replica.
+ */
+
+/** An orchestrator, and all that is connected below it. */
+export interface OrchestratorTree {
+  /** From the orchestrator that the operator has called. Empty for that one. */
+  readonly path: readonly string[];
+  /** Also free nodes. */
+  readonly workers: readonly string[];
+  readonly replicas: readonly { readonly name: string; readonly leads: boolean }[];
+  readonly clusters: readonly OrchestratorTree[];
+}
+
+export interface UpgradedNode {
+  /** The path of its orchestrator. */
+  readonly cluster: readonly string[];
+  readonly name: string;
+  readonly isReplica: boolean;
+}
+
+export function upgradeOrderOf(tree: OrchestratorTree): UpgradedNode[] {
+  const { path: cluster } = tree;
+  const replicas = tree.replicas.toSorted((a, b) => Number(a.leads) - Number(b.leads));
+  return [
+    ...tree.workers.map((name) => ({ cluster, name, isReplica: false })),
+    ...tree.clusters.flatMap(upgradeOrderOf),
+    ...replicas.map(({ name }) => ({ cluster, name, isReplica: true })),
+  ];
+}
+
+export class UpgradeSchedule {
+  readonly #waiting: UpgradedNode[];
+  readonly #running = new Set<UpgradedNode>();
+  /** Clusters that have the package, by their paths. */
+  readonly #supplied = new Set<string>();
+  readonly #maxParallel: number;
+
+  /** `nodes`: from `upgradeOrderOf`. */
+  constructor(nodes: readonly UpgradedNode[], maxParallel: number) {
+    this.#waiting = [...nodes];
+    this.#maxParallel = maxParallel;
+  }
+
+  /** The nodes that have not begun. */
+  get waiting(): readonly UpgradedNode[] {
+    return this.#waiting;
+  }
+
+  /** A node that may begin now. Null: another one has to end first, or none is left. */
+  take(): UpgradedNode | null {
+    if (this.#running.size >= this.#maxParallel) return null;
+    const index = this.#waiting.findIndex((node, at) => this.#mayBegin(node, at));
+    const [node] = index === -1 ? [] : this.#waiting.splice(index, 1);
+    if (node) this.#running.add(node);
+    return node ?? null;
+  }
+
+  /** `hasFetched`: false if the node was passed over. */
+  ended(node: UpgradedNode, hasFetched: boolean): void {
+    this.#running.delete(node);
+    if (hasFetched) for (const cluster of clustersAbove(node)) this.#supplied.add(cluster);
+  }
+
+  #mayBegin(node: UpgradedNode, index: number): boolean {
+    const running = [...this.#running];
+    if (node.isReplica) {
+      const unfinished = [...running, ...this.#waiting.slice(0, index)];
+      if (unfinished.some((other) => isBelow(other, node.cluster))) return false; // UP1
+    }
+    const unsupplied = clustersAbove(node).filter((cluster) => !this.#supplied.has(cluster));
+    return !running.some((other) => clustersAbove(other).some((one) => unsupplied.includes(one))); // UP2
+  }
+}
+
+/** `eu` and `eu/munich` for a node of `eu/munich`. */
+function clustersAbove({ cluster }: UpgradedNode): string[] {
+  return cluster.map((_, index) => cluster.slice(0, index + 1).join('/'));
+}
+
+function isBelow({ cluster }: UpgradedNode, path: readonly string[]): boolean {
+  return path.every((name, index) => cluster[index] === name);
+}

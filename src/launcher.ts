@@ -1,0 +1,53 @@
+/**
+ * Chooses the version of tendril that runs: the installed one, or a newer one from an upgrade
+ * (ADR 0035). It loads the version into its own process. Only a trial has a child process.
+ */
+import { pathToFileURL } from 'node:url';
+import { chooseDataDirectory } from './adapters/file-store/choose-directory.ts';
+import { LAUNCH, takeLaunch } from './adapters/versions/launch.ts';
+import { VersionFolders } from './adapters/versions/version-folders.ts';
+import { isNewer } from './core/base/versions.ts';
+
+declare const TENDRIL_VERSION: string;
+
+// By default Node opens a debugger on this signal, and every user of the machine can connect to it.
+process.on('SIGUSR1', () => undefined);
+
+const words = process.argv.slice(2);
+const folders = new VersionFolders(
+  await chooseDataDirectory({ option: dataDirectoryFlag(), environment: process.env }),
+);
+const { next, previous } = takeLaunch();
+process.env[LAUNCH.installed] = TENDRIL_VERSION;
+if (next !== undefined) await tryVersion(next);
+
+const current = folders.current();
+await import(
+  current !== null && isNewer(current, TENDRIL_VERSION)
+    ? pathToFileURL(folders.programOf(current)).href
+    : new URL('tendril.js', import.meta.url).href
+);
+
+/** The launcher does not know the other flags of later versions. */
+function dataDirectoryFlag(): string | undefined {
+  const index = words.findLastIndex((word) => /^--data-dir(=|$)/.test(word));
+  return index === -1 ? undefined : words[index]?.slice('--data-dir='.length) || words[index + 1];
+}
+
+async function tryVersion(version: string): Promise<void> {
+  const { runTrial } = await import('./adapters/versions/trial.ts');
+  const { upgradeLimits } = await import('./core/base/upgrade-limits.ts');
+  const stopped = new AbortController();
+  const stop = () => stopped.abort();
+  process.on('SIGINT', stop).on('SIGTERM', stop);
+  const failure = await runTrial({
+    words: [folders.programOf(version), ...words],
+    env: { ...process.env, [LAUNCH.previous]: previous },
+    timeoutMs: upgradeLimits.upgradeTrialMs,
+    stopped: stopped.signal,
+    accept: () => folders.makeCurrent(version),
+  });
+  if (stopped.signal.aborted) process.exit(0);
+  process.off('SIGINT', stop).off('SIGTERM', stop);
+  if (failure !== null) process.env[LAUNCH.failure] = `${version} ${failure}`;
+}

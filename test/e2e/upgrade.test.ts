@@ -1,0 +1,41 @@
+/** `tendril upgrade` through root, cluster and node. test/long/upgrades.test.ts has the faults. */
+import { readFileSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { startDeployment } from '../rig/deployment.ts';
+import { buildPackage, changePackage } from '../rig/packages.ts';
+
+test('an upgrade reaches node, cluster and root, and touches no instance', async () => {
+  const site = await startDeployment({ clusters: { garching: 1 } });
+  onTestFinished(() => site.close());
+  // Without the upgrade's notice, even the shortest restart would lose this instance.
+  await site.apply('root', 'web', { disconnect: { lostAfter: '1s' } });
+  const file = await changePackage(await buildPackage('npm', site.directory), { version: '9.0.0' });
+  const [instance] = await site.running('root', 'web', 1);
+  const processes = site.instanceProcesses();
+  const upgrade = (...flags: string[]) =>
+    site.cli('--context', 'root', 'upgrade', '--file', file, ...flags);
+
+  const viewer = await site.token('root', 'viewer');
+  expect(await upgrade('--token', viewer)).toMatchObject({ exitCode: 4, stdout: '' });
+
+  const { exitCode, stdout, stderr } = await upgrade();
+  expect(stdout.split('\n').slice(2), stderr).toEqual([
+    expect.stringMatching(/^garching\/garching-1: upgraded from \S+ to 9.0.0$/),
+    expect.stringMatching(/^garching\/garching: upgraded from \S+ to 9.0.0$/),
+    expect.stringMatching(/^root: upgraded from \S+ to 9.0.0$/),
+    '3 upgraded',
+    '',
+  ]);
+  expect(exitCode).toBe(0);
+
+  expect((await site.api('root').status()).software).toBe('9.0.0');
+  expect(await site.running('root', 'web', 1)).toMatchObject([{ id: instance?.id, restarts: 0 }]);
+  expect(site.instanceProcesses()).toEqual(processes);
+  const events = await site.cli('--context', 'root', '--cluster', 'garching', 'events');
+  expect(events.stdout).toMatch(/node\/garching +upgraded to 9.0.0 \(by token \w+ of the parent\)/);
+  // The process that the test has started runs the new version, and no other process is left.
+  const { pid } = site.root;
+  expect(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')).toBe('');
+
+  expect((await upgrade('--cluster', 'garching')).stdout).toContain('\n2 unchanged\n');
+});

@@ -1,0 +1,39 @@
+/** Packages for upgrades: this checkout under other version numbers, and with defects. */
+import { execFile } from 'node:child_process';
+import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { PROGRAM } from './tendril-process.ts';
+
+const run = promisify(execFile);
+
+export interface PackageChanges {
+  readonly version: string;
+  readonly cpu?: string;
+  /** JavaScript that runs before the program. */
+  readonly prelude?: string;
+}
+
+/** Runs `npm run package`. Resolves with the path of the file. */
+export async function buildPackage(kind: 'npm' | 'deb' | 'image', folder: string): Promise<string> {
+  const script = join(PROGRAM, '../../scripts/package.mjs');
+  return (await run(process.execPath, [script, '--out', folder, kind])).stdout.trim();
+}
+
+/** `tarball`: from `buildPackage`. Resolves with the path of a changed copy beside it. */
+export async function changePackage(tarball: string, changes: PackageChanges): Promise<string> {
+  const { cpu = process.arch, prelude = '', version } = changes;
+  const folder = await mkdtemp(`${tarball}-`);
+  await run('tar', ['-xzf', tarball, '-C', folder]);
+  const path = (name: string) => join(folder, 'package', name);
+  const manifest = JSON.parse(await readFile(path('package.json'), 'utf8'));
+  await writeFile(path('package.json'), JSON.stringify({ ...manifest, version, cpu: [cpu] }));
+  for (const name of ['dist/launcher.js', 'dist/tendril.js']) {
+    const text = await readFile(path(name), 'utf8');
+    const renumbered = text.replaceAll(`"${manifest.version}"`, `"${version}"`);
+    await writeFile(path(name), name === 'dist/tendril.js' ? prelude + renumbered : renumbered);
+  }
+  const changed = join(folder, 'changed.tgz');
+  await run('tar', ['--format=ustar', '-czf', changed, '-C', folder, 'package']);
+  return changed;
+}
