@@ -13,6 +13,7 @@ const limitsSource = [
   'artifact-limits',
   'connection-limits',
   'config-limits',
+  'container-limits',
   'etcd-limits',
   'formation-limits',
   'gossip-limits',

@@ -51,6 +51,12 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
   const { selfOrganising } = spec;
   const written = {
     ...rest,
+    ...(spec.runtime === 'container' && {
+      tmpfs: spec.tmpfs?.map(({ path, size }) => ({
+        path,
+        ...(size !== undefined && { size: bytes(size) }),
+      })),
+    }),
     resources: {
       cpu: cores(resources.cpu),
       ...(resources.memory !== undefined && { memory: bytes(resources.memory) }),

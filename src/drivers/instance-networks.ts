@@ -10,8 +10,9 @@ import * as z from 'zod/mini';
 import { SerialQueue } from '../async/serial-queue.ts';
 import { must } from '../core/base/assert.ts';
 import { parseJson } from '../core/base/parse-json.ts';
+import { hasOwnNetwork } from '../core/model/container.ts';
 import type { Assignment } from '../core/model/messages.ts';
-import type { RuntimeName } from '../core/model/service.ts';
+import type { RuntimeName, ServiceSpec } from '../core/model/service.ts';
 import type { HostPorts } from '../ports/host-ports.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { InstanceRules, NetworkRules } from '../ports/network-rules.ts';
@@ -21,7 +22,10 @@ import { type ServicePlace, ServiceProxy, type ServiceProxySupport } from './ser
 
 const DOCUMENT = 'network-rules.json';
 const rulesSchema = z.object({
-  client: z.union([z.object({ uid: z.int() }), z.object({ address: z.nullable(z.string()) })]),
+  client: z.union([
+    z.object({ uid: z.nullable(z.int()) }),
+    z.object({ address: z.nullable(z.string()) }),
+  ]),
   closed: z.array(
     z.object({
       port: z.int(),
@@ -88,7 +92,7 @@ export class InstanceNetworks {
     );
     if (spec.uses.length === 0 && closed.length === 0) return {};
     const problem = await this.#components.rules.findObstacle();
-    await this.#services.open(assignment, () => this.#choosePlace(spec.runtime, problem === null));
+    await this.#services.open(assignment, () => this.#choosePlace(spec, problem === null));
     if (problem !== null) return { warning: this.#warn(problem, assignment) };
     const places = this.#services.placesOf(id);
     const hosts = spec.uses.flatMap(({ names, service }) =>
@@ -149,17 +153,17 @@ export class InstanceNetworks {
     }
     // The engine publishes the ports of containers on loopback.
     const open = spec.ports.filter(
-      ({ reach }) => reach === 'services' || (reach === 'node' && spec.runtime !== 'container'),
+      ({ reach }) => reach === 'services' || (reach === 'node' && !hasOwnNetwork(spec)),
     );
     if (open.length === 0) return undefined;
     return `this node cannot close port ${open.map(({ name }) => name).join(', ')}: ${problem}`;
   }
 
-  async #choosePlace(runtime: RuntimeName, hasRules: boolean): Promise<ServicePlace> {
+  async #choosePlace(spec: ServiceSpec, hasRules: boolean): Promise<ServicePlace> {
     const { hostAddress, hostPorts } = this.#components;
     const port = await hostPorts.pick('tcp');
     const end = `${port >> 8}.${port & 255}`;
-    const host = await hostAddress(runtime);
+    const host = hasOwnNetwork(spec) ? await hostAddress(spec.runtime) : null;
     if (host !== null) return { address: hasRules ? `198.18.${end}` : host, host, port };
     const address = `127.77.${end}`;
     return { address, host: address, port };

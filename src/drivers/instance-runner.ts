@@ -141,8 +141,10 @@ export class InstanceRunner {
       ...completed,
       ...{ artifacts, hostPorts, network, volumes, address: this.#components.address() },
     });
-    const endpoints = await this.#components.runtimes.get(spec.runtime).start(request);
-    return { endpoints, warning };
+    const warnings = warning === undefined ? [] : [warning];
+    const runtime = this.#components.runtimes.get(spec.runtime);
+    const endpoints = await runtime.start({ ...request, onWarning: (text) => warnings.push(text) });
+    return { endpoints, warning: warnings.join('; ') || undefined };
   }
 
   /** A restarted instance keeps its ports if they are free: clients may still know them. */

@@ -5,10 +5,11 @@
 import type { PortSpec } from '../core/model/service.ts';
 
 /**
- * Who connects: a process has a user id, a container an address. Null: a container that has no
- * address yet.
+ * Who connects: a process has a user id, a container an address. The address is null until the
+ * container has one. The user id is null for a container in the network of this machine: the
+ * firewall cannot tell it from other programs.
  */
-export type Client = { readonly uid: number } | { readonly address: string | null };
+export type Client = { readonly uid: number | null } | { readonly address: string | null };
 
 export interface ServiceAddress {
   /** Each TCP and UDP port of this address leads to the listener. */

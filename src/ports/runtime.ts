@@ -90,6 +90,8 @@ export interface StartRequest {
   readonly address: string;
   /** For a program that ends, which its owner wants to know after a restart (R12). */
   readonly note?: string | undefined;
+  /** Called if the instance starts, but not quite as its spec says. */
+  readonly onWarning?: ((warning: string) => void) | undefined;
 }
 
 export interface FoundInstance {

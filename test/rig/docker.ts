@@ -27,7 +27,8 @@ const BRIDGES = 64;
 /** Changes neither the firewall nor the routing of the machine. */
 const NO_FIREWALL = ['--iptables=false', '--ip-forward=false', '--ip-masq=false'];
 
-export interface DockerRig {
+/** Docker or Podman. */
+export interface EngineRig {
   readonly socketPath: string;
   /** For `DOCKER_HOST`. */
   readonly dockerHost: string;
@@ -35,9 +36,14 @@ export interface DockerRig {
   docker(...args: string[]): Promise<string>;
   /**
    * An image of Debian's static busybox with all its applets, made without a registry. Returns its
-   * id, `sha256:...`.
+   * id, `sha256:...`. `release` is the text of its `/etc/release`.
    */
-  makeBusyboxImage(name: string): Promise<string>;
+  makeBusyboxImage(name: string, release?: string): Promise<string>;
+  /** Ends everything that the rig made. */
+  stop(): Promise<void>;
+}
+
+export interface DockerRig extends EngineRig {
   /**
    * Ends the engine, only a private one. Asked (SIGTERM) it ends its containers too; killed
    * (SIGKILL) it leaves them running, and ends them when it starts again.
@@ -45,8 +51,6 @@ export interface DockerRig {
   halt(signal?: 'SIGTERM' | 'SIGKILL'): Promise<void>;
   /** Starts the engine again on the same data. */
   resume(): Promise<void>;
-  /** Ends everything that the rig made. */
-  stop(): Promise<void>;
 }
 
 export interface DockerRigOptions {
@@ -75,7 +79,7 @@ export async function startDockerRig(options: DockerRigOptions = {}): Promise<Do
   return rig;
 }
 
-abstract class RunningDocker {
+export abstract class RunningDocker {
   abstract readonly socketPath: string;
   readonly #images: string[] = [];
 
@@ -90,11 +94,11 @@ abstract class RunningDocker {
     return stdout.trim();
   }
 
-  async makeBusyboxImage(name: string): Promise<string> {
+  async makeBusyboxImage(name: string, release?: string): Promise<string> {
     const directory = await mkdtemp(join(tmpdir(), 'tendril-image-'));
     try {
       const tarPath = join(directory, 'image.tar');
-      await writeBusyboxTar(directory, tarPath);
+      await writeBusyboxTar(directory, tarPath, release);
       const id = await this.docker('import', '--change', 'CMD ["sh"]', tarPath, name);
       this.#images.push(name);
       return id;
@@ -291,7 +295,7 @@ export async function writeBusyboxTar(
   ]);
 }
 
-function answers(socketPath: string): Promise<boolean> {
+export function answers(socketPath: string): Promise<boolean> {
   return new Promise((resolve) => {
     const ping = request(
       { socketPath, path: '/_ping', agent: false, timeout: 5_000 },

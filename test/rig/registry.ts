@@ -16,9 +16,9 @@ const CONFIG = 'application/vnd.docker.container.image.v1+json';
 const LAYER = 'application/vnd.docker.image.rootfs.diff.tar.gzip';
 
 export interface RegistryRig {
-  /** `127.0.0.1:PORT/busybox`, without a tag; its only tag is `1`. */
+  /** `127.0.0.1:PORT/busybox`, without a tag; its tags are `1` and `latest`. */
   readonly repository: string;
-  /** Of the manifest: `sha256:...` */
+  /** Of the first manifest: `sha256:...` */
   readonly digest: string;
   /** Requests for the layer: how often the image was really fetched. */
   layerRequests(): number;
@@ -26,6 +26,10 @@ export interface RegistryRig {
   holdLayers(hold: boolean): void;
   /** `user:password`, which each request has to show from now on; null: none. */
   requireLogin(login: string | null): void;
+  /** From now on the connection ends in the middle of each layer. */
+  cutLayers(cut: boolean): void;
+  /** Moves the tags to an image with this text in `/etc/release`. */
+  push(release: string): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -36,30 +40,11 @@ export async function startRegistryRig(): Promise<RegistryRig> {
     blobs.set(digest, { type, content });
     return digest;
   };
-  const tar = await busyboxTar();
-  const layer = gzipSync(tar);
-  const config = Buffer.from(
-    JSON.stringify({
-      architecture:
-        { x64: 'amd64', arm64: 'arm64', arm: 'arm' }[process.arch as string] ?? process.arch,
-      os: 'linux',
-      config: { Cmd: ['sh'] },
-      rootfs: { type: 'layers', diff_ids: [sha256(tar)] },
-      history: [{ created_by: 'test' }],
-    }),
-  );
-  const manifest = Buffer.from(
-    JSON.stringify({
-      schemaVersion: 2,
-      mediaType: MANIFEST,
-      config: { mediaType: CONFIG, size: config.length, digest: add(CONFIG, config) },
-      layers: [{ mediaType: LAYER, size: layer.length, digest: add(LAYER, layer) }],
-    }),
-  );
-  const digest = add(MANIFEST, manifest);
+  let digest = await addImage(add, 'from the registry');
 
   let layerRequests = 0;
   let held: (() => void)[] | null = null;
+  let isCutting = false;
   let login: string | null = null;
   const server = createServer((request, response) => {
     const expected = login && `Basic ${Buffer.from(login).toString('base64')}`;
@@ -69,7 +54,9 @@ export async function startRegistryRig(): Promise<RegistryRig> {
         .end('{"errors":[{"code":"UNAUTHORIZED","message":"a login is required"}]}');
     const [, kind, reference = ''] =
       /^\/v2\/busybox\/(manifests|blobs)\/(.+)$/.exec(request.url ?? '') ?? [];
-    const blob = blobs.get(kind === 'manifests' && reference === '1' ? digest : reference);
+    const blob = blobs.get(
+      kind === 'manifests' && ['1', 'latest'].includes(reference) ? digest : reference,
+    );
     if (request.url === '/v2/') return void response.end('{}');
     if (blob === undefined)
       return void response
@@ -81,7 +68,10 @@ export async function startRegistryRig(): Promise<RegistryRig> {
         'content-length': blob.content.length,
         'docker-content-digest': sha256(blob.content),
       });
-      response.end(request.method === 'HEAD' ? undefined : blob.content);
+      if (request.method === 'HEAD') response.end();
+      else if (!isCutting || blob.type !== LAYER) response.end(blob.content);
+      else
+        response.write(blob.content.subarray(0, blob.content.length / 2), () => response.destroy());
     };
     if (blob.type !== LAYER) return answer();
     layerRequests++;
@@ -104,6 +94,12 @@ export async function startRegistryRig(): Promise<RegistryRig> {
     requireLogin(required) {
       login = required;
     },
+    cutLayers(cut) {
+      isCutting = cut;
+    },
+    async push(release) {
+      digest = await addImage(add, release);
+    },
     async stop() {
       server.closeAllConnections();
       await new Promise((resolve) => server.close(resolve));
@@ -111,11 +107,39 @@ export async function startRegistryRig(): Promise<RegistryRig> {
   };
 }
 
-async function busyboxTar(): Promise<Buffer> {
+/** Returns the digest of its manifest. */
+async function addImage(
+  add: (type: string, content: Buffer) => string,
+  release: string,
+): Promise<string> {
+  const tar = await busyboxTar(release);
+  const layer = gzipSync(tar);
+  const config = Buffer.from(
+    JSON.stringify({
+      architecture:
+        { x64: 'amd64', arm64: 'arm64', arm: 'arm' }[process.arch as string] ?? process.arch,
+      os: 'linux',
+      config: { Cmd: ['sh'] },
+      rootfs: { type: 'layers', diff_ids: [sha256(tar)] },
+      history: [{ created_by: 'test' }],
+    }),
+  );
+  const manifest = Buffer.from(
+    JSON.stringify({
+      schemaVersion: 2,
+      mediaType: MANIFEST,
+      config: { mediaType: CONFIG, size: config.length, digest: add(CONFIG, config) },
+      layers: [{ mediaType: LAYER, size: layer.length, digest: add(LAYER, layer) }],
+    }),
+  );
+  return add(MANIFEST, manifest);
+}
+
+async function busyboxTar(release: string): Promise<Buffer> {
   const directory = await mkdtemp(join(tmpdir(), 'tendril-registry-'));
   try {
     const tarPath = join(directory, 'layer.tar');
-    await writeBusyboxTar(directory, tarPath, 'from the registry');
+    await writeBusyboxTar(directory, tarPath, release);
     return await readFile(tarPath);
   } finally {
     await rm(directory, { recursive: true, force: true });

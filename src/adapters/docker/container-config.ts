@@ -6,11 +6,13 @@ import { createHash } from 'node:crypto';
 import * as z from 'zod/mini';
 import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits.ts';
+import { type ImagePullPolicy, isImageArchive } from '../../core/model/container.ts';
 import { type Endpoint, endpointOf, endpointSchema } from '../../core/model/messages.ts';
 import { type ImageLogin, isForProgram } from '../../core/model/secrets.ts';
 import type { PortSpec, ServiceSpec } from '../../core/model/service.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
 import type { SecretFolder } from '../../ports/secret-files.ts';
+import type { EngineInfo } from './engine-api.ts';
 
 export const NODE_LABEL = 'tendril.node';
 export const INSTANCE_LABEL = 'tendril.instance';
@@ -33,14 +35,24 @@ export interface ContainerConfig {
   readonly body: { readonly Image: string; readonly Labels: Readonly<Record<string, string>> };
   readonly fingerprint: string;
   readonly endpoints: readonly Endpoint[];
-  /** For the registry of the image. */
-  readonly imageLogin: ImageLogin | null;
+  readonly image: ImageRequest;
 }
 
-/** The limits that the machine's kernel supports. The engine refuses requests for others. */
-export interface BindingLimits {
-  readonly memoryLimit: boolean;
-  readonly cpuLimit: boolean;
+/** Where the image of a container comes from. */
+interface ImageRequest {
+  readonly name: string;
+  readonly pullPolicy: ImagePullPolicy | undefined;
+  readonly login: ImageLogin | null;
+  readonly archive: ImageArchive | null;
+  readonly onWarning: (warning: string) => void;
+}
+
+/** The output of `docker save`, in an artifact. */
+export interface ImageArchive {
+  readonly name: string;
+  readonly sha256: string;
+  /** The file on this machine. */
+  readonly source: string;
 }
 
 /** Unique on the machine. Node ids may be long and have the same beginning, so they are hashed. */
@@ -52,14 +64,16 @@ export function containerConfig(
   node: string,
   request: StartRequest,
   spec: ContainerSpec,
-  binding: BindingLimits,
+  engine: EngineInfo,
   secretFolders: readonly SecretFolder[] = [],
 ): ContainerConfig {
-  const { artifacts = [], assignment, secrets, hostPorts, address } = request;
+  const { assignment, secrets, hostPorts, address } = request;
+  const image = imageRequestOf(request, spec);
   const hosts = Object.entries(request.network?.hosts ?? {});
   const ports = spec.ports.map((port) =>
     published(port, must(hostPorts[port.name], `a host port for ${port.name}`)),
   );
+  const forwarded = spec.hostNetwork ? [] : ports;
   const endpoints = ports.map((port) => endpointOf(port, { address, port: port.host }));
   const env = {
     ...portVariables(ports),
@@ -76,27 +90,16 @@ export function containerConfig(
     ...(spec.user === undefined ? {} : { User: spec.user }),
     ...(spec.workingDir === undefined ? {} : { WorkingDir: spec.workingDir }),
     Env: wordsOf(env),
-    ExposedPorts: Object.fromEntries(ports.map(({ inside }) => [inside, {}])),
+    ExposedPorts: Object.fromEntries(forwarded.map(({ inside }) => [inside, {}])),
     HostConfig: {
-      PortBindings: bindings(ports),
+      PortBindings: bindings(forwarded, engine),
       ...(hosts.length === 0 ? {} : { ExtraHosts: hosts.map((entry) => entry.join(':')) }),
-      Mounts: [
-        ...spec.mounts,
-        ...mountsOf(request),
-        ...[...secretFolders, ...artifacts].map(({ path, source }) => ({
-          source,
-          target: path.replace(/^\/?/, '/'),
-          readOnly: true,
-        })),
-      ].map(({ source, target, readOnly }) => ({
-        Type: 'bind',
-        Source: source,
-        Target: target,
-        ReadOnly: readOnly,
-      })),
+      Mounts: mountsOf(request, spec, secretFolders),
+      ...hostAccessOf(spec),
+      // The engine refuses limits that the kernel does not support.
       // MemorySwap includes swap: without it, an instance could use as much again there.
-      ...(memory > 0 && binding.memoryLimit ? { Memory: memory, MemorySwap: memory } : {}),
-      ...(cpu > 0 && binding.cpuLimit
+      ...(memory > 0 && engine.memoryLimit ? { Memory: memory, MemorySwap: memory } : {}),
+      ...(cpu > 0 && engine.cpuLimit
         ? { NanoCpus: Math.round(Math.max(cpu, SMALLEST_CPU_CORES) * 1e9) }
         : {}),
       LogConfig: {
@@ -109,6 +112,7 @@ export function containerConfig(
   const fingerprint = createHash('sha256')
     .update(JSON.stringify(body))
     .update(digestsOfVariables(spec))
+    .update(image.archive?.sha256 ?? '')
     .digest('hex')
     .slice(0, 32);
   const labels = {
@@ -124,15 +128,62 @@ export function containerConfig(
   // Neither are secrets: labels are shown to more people than the environment.
   const Env = wordsOf({ ...secrets?.env, ...env });
   const whole = { ...body, Env, HostConfig, Labels: labels };
-  return { body: whole, fingerprint, endpoints, imageLogin: secrets?.imageLogin ?? null };
+  return { body: whole, fingerprint, endpoints, image };
 }
 
 function orEmpty(words: readonly string[]): readonly string[] {
   return words.length === 0 ? [''] : words;
 }
 
-function mountsOf({ volumes = [] }: StartRequest): ContainerSpec['mounts'] {
-  return volumes.map(({ path, source }) => ({ source, target: path, readOnly: false }));
+function imageRequestOf(request: StartRequest, spec: ContainerSpec): ImageRequest {
+  const blob = spec.blobs?.find(isImageArchive);
+  const file = request.artifacts?.find(isImageArchive);
+  return {
+    name: spec.image,
+    pullPolicy: spec.imagePullPolicy,
+    login: request.secrets?.imageLogin ?? null,
+    archive: blob && file ? { name: blob.name, sha256: blob.sha256, source: file.source } : null,
+    onWarning: (warning) => request.onWarning?.(warning),
+  };
+}
+
+function mountsOf(
+  { artifacts = [], volumes = [] }: StartRequest,
+  spec: ContainerSpec,
+  secretFolders: readonly SecretFolder[],
+): object[] {
+  const contents = [...secretFolders, ...artifacts.filter((file) => !isImageArchive(file))];
+  return [
+    ...spec.mounts,
+    ...volumes.map(({ path, source }) => ({ source, target: path, readOnly: false })),
+    ...contents.map(({ path, source }) => ({
+      source,
+      target: path.replace(/^\/?/, '/'),
+      readOnly: true,
+    })),
+  ].map(({ source, target, readOnly }) => ({
+    Type: 'bind',
+    Source: source,
+    Target: target,
+    ReadOnly: readOnly,
+  }));
+}
+
+/** Empty for a spec without these fields, whose fingerprint must not change. */
+function hostAccessOf({ capabilities, devices, hostNetwork, tmpfs }: ContainerSpec): object {
+  const Devices = devices?.map(({ readOnly, source, target = source }) => ({
+    PathOnHost: source,
+    PathInContainer: target,
+    CgroupPermissions: readOnly ? 'r' : 'rw',
+  }));
+  // Without a mode, a folder keeps that of the image. Old versions of runc keep it anyway.
+  const folders = tmpfs?.map(({ path, size }) => [path, `mode=1777${size ? `,size=${size}` : ''}`]);
+  return {
+    ...(Devices && { Devices }),
+    ...(folders && { Tmpfs: Object.fromEntries(folders) }),
+    ...(capabilities && { CapAdd: capabilities.add, CapDrop: capabilities.drop }),
+    ...(hostNetwork && { NetworkMode: 'host' }),
+  };
 }
 
 function wordsOf(env: Readonly<Record<string, string>>): string[] {
@@ -181,12 +232,15 @@ function published(port: PortSpec, host: number): PublishedPort {
 
 function bindings(
   ports: readonly PublishedPort[],
+  { isPodman }: EngineInfo,
 ): Record<string, { HostIp: string; HostPort: string }[]> {
+  // Podman 4 forwards only packets for the address that it is given, also for 0.0.0.0.
+  const anyAddress = isPodman ? '' : '0.0.0.0';
   const byInside: Record<string, { HostIp: string; HostPort: string }[]> = {};
   for (const { inside, host, reach } of ports) {
     byInside[inside] ??= [];
     byInside[inside].push({
-      HostIp: reach === 'network' ? '0.0.0.0' : '127.0.0.1',
+      HostIp: reach === 'network' ? anyAddress : '127.0.0.1',
       HostPort: String(host),
     });
   }

@@ -1,23 +1,24 @@
+/**
+ * Creates the containers of instances, and decides when an image is pulled.
+ *
+ *  D7. An instance that has a container starts again without a registry. A new instance starts
+ *      with the image of the node if the registry gives no answer.
+ */
 import { CodedError } from '../../core/model/errors.ts';
 import { type ContainerConfig, fingerprintOf } from './container-config.ts';
 import type { ContainerInstance, ContainerInstances } from './container-instances.ts';
-import type { CreateOutcome, EngineApi } from './engine-api.ts';
-import { ImagePulls } from './image-pulls.ts';
+import type { CreateOutcome } from './engine-api.ts';
 import { parseImageReference } from './image-reference.ts';
-import type { PulledImages } from './pulled-images.ts';
+import type { ImageTransfers, ImageTransfersComponents } from './image-transfers.ts';
 
-/** Creates the containers of instances, and fetches missing images. */
 export class ContainerCreator {
-  readonly #engine: EngineApi;
+  readonly #components: ImageTransfersComponents;
   readonly #instances: ContainerInstances;
-  readonly #images: PulledImages;
-  readonly #pulls: ImagePulls;
+  #transfers: Promise<ImageTransfers> | null = null;
 
-  constructor(engine: EngineApi, instances: ContainerInstances, images: PulledImages) {
-    this.#engine = engine;
+  constructor(components: ImageTransfersComponents, instances: ContainerInstances) {
+    this.#components = components;
     this.#instances = instances;
-    this.#images = images;
-    this.#pulls = new ImagePulls(engine, images);
   }
 
   /**
@@ -30,40 +31,75 @@ export class ContainerCreator {
     config: ContainerConfig,
     signal: AbortSignal,
   ): Promise<ContainerInstance> {
+    const { engine, images } = this.#components;
+    const image = await this.#prepareImage(name, config, signal);
     for (;;) {
-      const outcome = await this.#createOrPull(name, config, signal);
+      const outcome = await this.#createOrPull(name, image, config, signal);
       if (outcome.kind === 'created') {
-        void this.#images.noteUse(config.body.Image); // the start does not wait for it
+        void images.noteUse(image); // the start does not wait for it
         return this.#instances.add(id, outcome.containerId, config);
       }
-      const present = await this.#engine.inspectContainer(name);
+      const present = await engine.inspectContainer(name);
       if (present === null) continue;
       const fingerprint = fingerprintOf(present.Config.Labels);
       const adopted = await this.#instances.adopt(id, present.Id, present.Config.Labels);
       if (adopted.phase === 'running' || fingerprint === config.fingerprint) return adopted;
-      await this.#engine.removeContainer(present.Id);
+      await engine.removeContainer(present.Id);
     }
+  }
+
+  /** Loads the archive, or renews an image that the node has. Returns the name to use. */
+  async #prepareImage(name: string, config: ContainerConfig, signal: AbortSignal): Promise<string> {
+    const { archive, login, name: image, onWarning } = config.image;
+    if (archive !== null) return await (await this.#openTransfers()).load(image, archive, signal);
+    if (!(await this.#needsRenewal(name, config))) return image;
+    try {
+      await (await this.#openTransfers()).pull(image, login, signal);
+    } catch (error) {
+      if (!(error instanceof CodedError) || error.code !== 'image_unavailable') throw error;
+      onWarning(`uses the image that its node had. ${error.message}`);
+    }
+    return image;
+  }
+
+  /** By default, `latest` is renewed, but an image that a user has put on the node stays. */
+  async #needsRenewal(container: string, { image }: ContainerConfig): Promise<boolean> {
+    const { engine, images } = this.#components;
+    const isLatest = parseImageReference(image.name).version === 'latest';
+    if (image.pullPolicy === undefined ? !isLatest : image.pullPolicy !== 'always') return false;
+    const present = await engine.images.inspect(image.name);
+    if (present === null || (await engine.inspectContainer(container)) !== null) return false;
+    return image.pullPolicy === 'always' || (await images.all()).get(image.name)?.id === present.Id;
   }
 
   async #createOrPull(
     name: string,
-    config: ContainerConfig,
+    image: string,
+    { body, image: { archive, login, pullPolicy } }: ContainerConfig,
     signal: AbortSignal,
   ): Promise<Exclude<CreateOutcome, { kind: 'no_image' }>> {
-    const first = await this.#engine.createContainer(name, config.body);
+    const create = (Image: string) =>
+      this.#components.engine.createContainer(name, { ...body, Image });
+    const first = await create(image);
     if (first.kind !== 'no_image') return first;
-    const image = config.body.Image;
     // An image that was loaded from an archive has lost its registry's digest, but its id is a
     // digest too.
     const { digest } = parseImageReference(image);
-    if (digest !== null) {
-      const byId = await this.#engine.createContainer(name, { ...config.body, Image: digest });
-      if (byId.kind !== 'no_image') return byId;
-    }
-    await this.#pulls.pull(image, config.imageLogin, signal);
-    const second = await this.#engine.createContainer(name, config.body);
+    const byId = digest === null ? first : await create(digest);
+    if (byId.kind !== 'no_image') return byId;
+    if (pullPolicy === 'never')
+      throw new CodedError('node_unsuitable', `it lacks ${image}, and imagePullPolicy is never`);
+    if (archive === null) await (await this.#openTransfers()).pull(image, login, signal);
+    const second = await create(image);
     if (second.kind === 'no_image')
       throw new CodedError('image_not_found', `${image} (${second.message})`);
     return second;
+  }
+
+  #openTransfers(): Promise<ImageTransfers> {
+    this.#transfers ??= import('./image-transfers.ts').then(
+      ({ ImageTransfers }) => new ImageTransfers(this.#components),
+    );
+    return this.#transfers;
   }
 }

@@ -32,5 +32,11 @@ export function startRefusal(message: string): CodedError {
   if (/port is already allocated|address already in use/i.test(message))
     // The words before that name an endpoint, whose id differs with each attempt.
     return new CodedError('port_in_use', message.replace(/^.*\([0-9a-f]{64}\): /, ''));
+  // Docker looks for devices at the start, Podman when it creates the container.
+  const device = /custom device "([^"]+)": (.+)|stat (\/dev\/.+?): (no such file.*)/.exec(message);
+  if (device) {
+    const [path, problem] = device.slice(1).filter((part) => part !== undefined);
+    return new CodedError('node_unsuitable', `device ${path}: ${problem}`);
+  }
   return new CodedError('runtime_failed', message);
 }

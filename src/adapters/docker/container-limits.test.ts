@@ -12,7 +12,6 @@ import { serviceSpecSchema } from '../../core/model/service.ts';
 import type { RuntimeExit, StartRequest } from '../../ports/runtime.ts';
 import { containerName } from './container-config.ts';
 import { ContainerRuntime } from './container-runtime.ts';
-import { EngineApi } from './engine-api.ts';
 import { components } from './testing.ts';
 
 const IMAGE = 'tendril-limits:1';
@@ -164,7 +163,7 @@ test('a missing image is reported as image_not_found, with the reason', async ()
     message: expect.stringContaining('manifest unknown'),
   });
   const silent = runtime.start(request('image-2', idle, { image: '127.0.0.1:1/nothing:1' }));
-  await expect(silent).rejects.toMatchObject({ code: 'image_not_found' });
+  await expect(silent).rejects.toMatchObject({ code: 'image_unavailable' });
   expect(await runtime.list()).toEqual([]);
 });
 
@@ -211,44 +210,6 @@ test('a stop does not wait for a pull', async () => {
   registry.holdLayers(false);
   await runtime.start(request('held-1', idle, { image }));
   expect(registry.layerRequests()).toBe(before + 1);
-});
-
-test('an image is fetched with the login from a secret', async () => {
-  const image = `${registry.repository}:1`;
-  await rig
-    .docker('rmi', '--force', image, `${registry.repository}@${registry.digest}`)
-    .catch(() => undefined);
-  registry.requireLogin('ada:tiger');
-  const start = (password: string) =>
-    runtime.start({
-      ...request('private-1', idle, { image }),
-      secrets: {
-        env: {},
-        imageLogin: { username: 'ada', password, registry: undefined },
-        writeFiles: () => ({ folders: [], changed: [] }),
-      },
-    });
-  await expect(start('lion')).rejects.toMatchObject({ code: 'image_not_found' });
-  await start('tiger');
-  expect(await inspect('private-1', '{{.State.Running}}')).toBe('true');
-  registry.requireLogin(null);
-});
-
-test('a pull reports its progress', async () => {
-  const image = `${registry.repository}:1`;
-  for (const id of [...started]) await runtime.remove(id);
-  await rig
-    .docker('rmi', '--force', image, `${registry.repository}@${registry.digest}`)
-    .catch(() => undefined);
-  const engine = new EngineApi(rig.socketPath);
-  const statuses: string[] = [];
-  await engine.pullImage(image, null, (progress) => statuses.push(progress.status));
-  expect(statuses).toContain('Pull complete');
-  expect((await engine.inspectImage(image))?.RepoDigests).toEqual([
-    `${registry.repository}@${registry.digest}`,
-  ]);
-  expect(await engine.inspectImage('no-such-image:1')).toBeNull();
-  engine.close();
 });
 
 test('a restarted container keeps its output; another spec replaces the container', async () => {

@@ -8,11 +8,12 @@
  * exist.
  *
  *  D1. A start makes only the calls that the engine needs: create and start. An image is looked for
- *      only if the engine reports that it is missing.
+ *      only if the engine reports that it is missing, or if its spec asks for that.
  *  D2. Operations on one instance run in order. Operations on different instances do not wait for
  *      each other.
  *
- * D3 and D4, on exits, are in container-instances.ts, and D5, on images, in image-cleaner.ts.
+ * D3 and D4, on exits, are in container-instances.ts. D5 to D7, on images, are in image-cleaner.ts,
+ * image-transfers.ts and container-creator.ts.
  */
 import { isIPv4 } from 'node:net';
 import { assert } from '../../core/base/assert.ts';
@@ -109,13 +110,13 @@ export class ContainerRuntime implements Runtime {
       },
       init.node,
     );
-    this.#creator = new ContainerCreator(this.#engine, this.#instances, components.images);
+    this.#creator = new ContainerCreator({ ...components, engine: this.#engine }, this.#instances);
     this.#watch = new EngineWatch(
       { clock: components.clock, engine: this.#engine },
       {
         filters: {
           type: ['container'],
-          event: ['die', 'oom'],
+          event: ['die', 'died', 'oom'], // Podman reports `die`, but filters it as `died`
           label: [`${NODE_LABEL}=${init.node}`],
         },
         onEvent: (event) => this.#instances.handleEvent(event),
@@ -181,9 +182,9 @@ export class ContainerRuntime implements Runtime {
       const config = containerConfig(this.#node, request, spec, info, folders);
       const create = () => this.#creator.create(id, containerName(this.#node, id), config, signal);
       const instance = known?.fingerprint === config.fingerprint ? known : await create();
-      await request.network?.admit({ address: null });
+      await request.network?.admit(spec.hostNetwork ? { uid: null } : { address: null });
       const endpoints = await this.#run(instance, spec.files, create);
-      if (request.network) await this.#admit(id, request.network);
+      if (request.network && !spec.hostNetwork) await this.#admit(id, request.network);
       return endpoints;
     });
   }

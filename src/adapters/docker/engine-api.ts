@@ -9,15 +9,18 @@ import type { IncomingMessage } from 'node:http';
 import { limits } from '../../core/base/limits.ts';
 import { firstAddressOf } from '../../core/base/networks.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { ImageLogin } from '../../core/model/secrets.ts';
+import { startRefusal } from './container-exit.ts';
 import {
   type EngineCall,
   EngineHttp,
   type EngineReply,
+  found,
   jsonLines,
   parseReply,
   refusalMessage,
+  succeeded,
 } from './engine-http.ts';
+import { EngineImages } from './engine-images.ts';
 import {
   containerListSchema,
   containerSchema,
@@ -26,32 +29,24 @@ import {
   execSchema,
   type InspectedContainer,
   type InspectedExec,
-  type InspectedImage,
-  imageSchema,
   infoSchema,
   type ListedContainer,
   networkSchema,
-  pullLineSchema,
+  pathStatSchema,
   versionSchema,
 } from './engine-schemas.ts';
 import { chooseVersion, type EngineVersion } from './engine-version.ts';
-import { parseImageReference } from './image-reference.ts';
 import { LogFrames } from './log-frames.ts';
 import { type TarFile, tarOf } from './tar.ts';
 
 export interface EngineInfo {
+  readonly isPodman: boolean;
   readonly osType: string;
+  readonly architecture: string;
   /** Whether the kernel supports limits of memory. */
   readonly memoryLimit: boolean;
   /** Whether the kernel supports limits of CPU. */
   readonly cpuLimit: boolean;
-}
-
-export interface PullProgress {
-  readonly layer: string;
-  readonly status: string;
-  readonly currentBytes: number;
-  readonly totalBytes: number;
 }
 
 export type CreateOutcome =
@@ -82,7 +77,17 @@ export interface EngineLogQuery {
 
 export type Filters = Readonly<Record<string, readonly string[]>>;
 
+/** Podman refuses to read a log while its last line is half written. */
+const LOG_ATTEMPTS = 20;
+/** `ModeSymlink` of Go's package io/fs. */
+const LINK_MODE = 2 ** 27;
+
 export class EngineApi {
+  readonly images = new EngineImages({
+    call: (call) => this.#call(call),
+    stream: (call) => this.#stream(call),
+    refusal: (response) => this.#http.refusal(response),
+  });
   readonly #http: EngineHttp;
   #version: Promise<EngineVersion> | null = null;
 
@@ -113,59 +118,12 @@ export class EngineApi {
       succeeded(await this.#call({ method: 'GET', path: '/info' })).text,
     );
     return {
+      isPodman: (await this.version()).isPodman,
       osType: info.OSType ?? 'linux',
+      architecture: info.Architecture ?? process.arch,
       memoryLimit: info.MemoryLimit ?? true,
       cpuLimit: info.CpuCfsQuota ?? true,
     };
-  }
-
-  /** null when the engine has no such image. */
-  async inspectImage(image: string): Promise<InspectedImage | null> {
-    const reply = await this.#call({ method: 'GET', path: `/images/${encodeURI(image)}/json` });
-    return reply.status === 404 ? null : parseReply(imageSchema, succeeded(reply).text);
-  }
-
-  /**
-   * Removes the name, and the image if it has no other one. Returns false if a container uses it.
-   */
-  async removeImage(image: string): Promise<boolean> {
-    const reply = await this.#call({ method: 'DELETE', path: `/images/${encodeURI(image)}` });
-    if (reply.status === 409) return false;
-    found(reply);
-    return true;
-  }
-
-  /**
-   * Fetches an image from its registry. Rejects with `image_not_found` and the reason if that
-   * fails.
-   */
-  async pullImage(
-    image: string,
-    login: ImageLogin | null = null,
-    onProgress: (progress: PullProgress) => void = () => {},
-  ): Promise<void> {
-    const { repository, version } = parseImageReference(image);
-    const response = await this.#stream({
-      method: 'POST',
-      path: '/images/create',
-      query: { fromImage: repository, tag: version },
-      idleTimeoutMs: limits.imagePullIdleMs,
-      ...(login && { headers: { 'x-registry-auth': registryAuth(login) } }),
-    });
-    if (response.statusCode !== 200) {
-      const reply = await this.#http.refusal(response);
-      throw new CodedError('image_not_found', `${image} (${refusalMessage(reply)})`);
-    }
-    for await (const line of jsonLines(pullLineSchema, response)) {
-      if (line.error !== undefined)
-        throw new CodedError('image_not_found', `${image} (${line.error})`);
-      onProgress({
-        layer: line.id ?? '',
-        status: line.status ?? '',
-        currentBytes: line.progressDetail?.current ?? 0,
-        totalBytes: line.progressDetail?.total ?? 0,
-      });
-    }
   }
 
   async createContainer(name: string, config: object): Promise<CreateOutcome> {
@@ -176,8 +134,13 @@ export class EngineApi {
       body: config,
     });
     if (reply.status === 404) return { kind: 'no_image', message: refusalMessage(reply) };
-    if (reply.status === 409) return { kind: 'name_taken' };
-    return { kind: 'created', containerId: parseReply(createdSchema, succeeded(reply).text).Id };
+    if (reply.status < 400)
+      return { kind: 'created', containerId: parseReply(createdSchema, reply.text).Id };
+    const message = refusalMessage(reply);
+    // Podman answers 500.
+    if (reply.status === 409 || /name is already in use/.test(message))
+      return { kind: 'name_taken' };
+    throw startRefusal(message);
   }
 
   /** Also returns `started` if the container was running already. */
@@ -229,8 +192,9 @@ export class EngineApi {
   async getFile(container: string, path: string): Promise<IncomingMessage | null> {
     const archive = `/containers/${container}/archive`;
     const response = await this.#stream({ method: 'GET', path: archive, query: { path } });
-    if (response.statusCode === 200) return response;
-    found(await this.#http.refusal(response));
+    if (response.statusCode !== 200) found(await this.#http.refusal(response));
+    else if (isLink(response)) response.destroy();
+    else return response;
     return null;
   }
 
@@ -276,6 +240,7 @@ export class EngineApi {
   async containerLogs(
     container: string,
     query: EngineLogQuery,
+    attempts = LOG_ATTEMPTS,
   ): Promise<AsyncIterable<Uint8Array> | null> {
     const response = await this.#stream({
       method: 'GET',
@@ -293,6 +258,8 @@ export class EngineApi {
     const reply = await this.#http.refusal(response);
     // 409: it is being removed.
     if (reply.status === 404 || reply.status === 409) return null;
+    if (attempts > 1 && /not a valid container log line/.test(reply.text))
+      return await this.containerLogs(container, query, attempts - 1);
     throw new CodedError('runtime_failed', refusalMessage(reply));
   }
 
@@ -361,22 +328,10 @@ export class EngineApi {
   }
 }
 
-/**
- * AuthConfig of the engine's API, in base64url with padding. Without padding, Docker ignores it.
- */
-function registryAuth({ username, password, registry }: ImageLogin): string {
-  const config = { username, password, serveraddress: registry };
-  const text = Buffer.from(JSON.stringify(config)).toString('base64');
-  return text.replaceAll('+', '-').replaceAll('/', '_');
-}
-
-function succeeded(reply: EngineReply): EngineReply {
-  if (reply.status >= 200 && reply.status < 400) return reply;
-  throw new CodedError('runtime_failed', refusalMessage(reply));
-}
-
-function found(reply: EngineReply): boolean {
-  return reply.status === 404 ? false : succeeded(reply) === reply;
+/** For a link, Podman sends the file to which it leads. Only this header tells. */
+function isLink({ headers }: IncomingMessage): boolean {
+  const stat = Buffer.from(String(headers['x-docker-container-path-stat']), 'base64').toString();
+  return (parseReply(pathStatSchema, stat).mode & LINK_MODE) !== 0;
 }
 
 async function* payloadOf(response: IncomingMessage): AsyncGenerator<Uint8Array> {

@@ -5,6 +5,7 @@
  * If there is no answer, calls reject with `unavailable`. An answer of any status is a result.
  */
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
+import { Readable } from 'node:stream';
 import type * as z from 'zod/mini';
 import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -15,8 +16,8 @@ export interface EngineCall {
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Sent as JSON; a buffer is sent as a tar archive. */
-  readonly body?: object | Buffer;
+  /** Sent as JSON; a buffer or a stream is sent as a tar archive. */
+  readonly body?: object | Buffer | Readable;
   /** The call fails if the engine sends nothing for this long. 0: no limit. */
   readonly idleTimeoutMs?: number;
   readonly signal?: AbortSignal;
@@ -83,9 +84,7 @@ export class EngineHttp {
 
   #sendOnce(call: EngineCall, agent: Agent | false): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
-      const isArchive = Buffer.isBuffer(call.body);
-      const json = call.body === undefined ? undefined : Buffer.from(JSON.stringify(call.body));
-      const body = Buffer.isBuffer(call.body) ? call.body : json;
+      const { body, headers } = contentOf(call);
       const query = call.query === undefined ? '' : `?${new URLSearchParams(call.query)}`;
       const sent: ClientRequest = request({
         socketPath: this.socketPath,
@@ -94,21 +93,15 @@ export class EngineHttp {
         path: call.path + query,
         timeout: call.idleTimeoutMs ?? limits.engineReplyTimeoutMs,
         ...(call.signal === undefined ? {} : { signal: call.signal }),
-        headers: {
-          ...call.headers,
-          host: 'engine',
-          ...(body && {
-            'content-type': isArchive ? 'application/x-tar' : 'application/json',
-            'content-length': body.length,
-          }),
-        },
+        headers: { ...call.headers, ...headers, host: 'engine' },
       });
       sent.once('response', resolve);
       sent.once('timeout', () => sent.destroy(new Error('no answer in time')));
       sent.on('error', (error) =>
         reject(sent.reusedSocket && isReset(error) ? new StaleConnection(error.message) : error),
       );
-      sent.end(body);
+      if (body instanceof Readable) body.on('error', (error) => sent.destroy(error)).pipe(sent);
+      else sent.end(body);
     });
   }
 
@@ -121,6 +114,17 @@ export class EngineHttp {
       cause,
     );
   }
+}
+
+function contentOf({ body }: EngineCall): {
+  readonly body?: Buffer | Readable;
+  readonly headers?: Readonly<Record<string, string | number>>;
+} {
+  if (body === undefined) return {};
+  if (body instanceof Readable) return { body, headers: { 'content-type': 'application/x-tar' } };
+  const bytes = Buffer.isBuffer(body) ? body : Buffer.from(JSON.stringify(body));
+  const type = bytes === body ? 'application/x-tar' : 'application/json';
+  return { body: bytes, headers: { 'content-type': type, 'content-length': bytes.length } };
 }
 
 class StaleConnection extends Error {}
@@ -159,6 +163,17 @@ export function parseReply<T extends z.ZodMiniType>(schema: T, text: string): z.
     'runtime_failed',
     `the container engine's answer has a wrong ${issue?.path.join('.')}: ${issue?.message}`,
   );
+}
+
+/** Throws `runtime_failed` with the engine's message if it has refused. */
+export function succeeded(reply: EngineReply): EngineReply {
+  if (reply.status >= 200 && reply.status < 400) return reply;
+  throw new CodedError('runtime_failed', refusalMessage(reply));
+}
+
+/** The same, but 404 is false. */
+export function found(reply: EngineReply): boolean {
+  return reply.status === 404 ? false : succeeded(reply) === reply;
 }
 
 /** The engine's explanation of a refusal. */

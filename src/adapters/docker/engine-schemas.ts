@@ -17,6 +17,7 @@ export const versionSchema = z.looseObject({
 /** GET /info: the limits that the kernel supports. */
 export const infoSchema = z.looseObject({
   OSType: z.optional(text),
+  Architecture: z.optional(text),
   MemoryLimit: z.optional(z.boolean()),
   CpuCfsQuota: z.optional(z.boolean()),
 });
@@ -56,6 +57,9 @@ export const containerSchema = z.looseObject({
 });
 export type InspectedContainer = z.output<typeof containerSchema>;
 
+/** A header of GET /containers/{id}/archive */
+export const pathStatSchema = z.looseObject({ mode: z.int() });
+
 /** GET /networks/{name} */
 export const networkSchema = z.looseObject({
   IPAM: z.looseObject({
@@ -82,19 +86,15 @@ export const execSchema = z.looseObject({
 export type InspectedExec = z.output<typeof execSchema>;
 
 /** GET /images/{name}/json */
-export const imageSchema = z.looseObject({
-  Id: text,
-  RepoDigests: z.optional(z.nullable(z.array(text))),
-});
+export const imageSchema = z.looseObject({ Id: text, Architecture: z._default(text, '') });
 export type InspectedImage = z.output<typeof imageSchema>;
 
-/** One line of POST /images/create. */
-export const pullLineSchema = z.looseObject({
-  status: z.optional(text),
-  id: z.optional(text),
-  progressDetail: z.optional(
-    z.nullable(z.looseObject({ current: z.optional(z.number()), total: z.optional(z.number()) })),
-  ),
+/** GET /images/json */
+export const imageListSchema = z.array(z.looseObject({ Id: text }));
+
+/** One line of POST /images/create and POST /images/load. */
+export const progressLineSchema = z.looseObject({
+  stream: z.optional(text),
   error: z.optional(text),
 });
 

@@ -13,6 +13,7 @@ type ApiVersion = readonly [major: number, minor: number];
 export interface EngineVersion {
   /** `Docker 28.2.2`, `Podman 5.4.0`. */
   readonly name: string;
+  readonly isPodman: boolean;
   /** The API version that both sides support, such as `1.41`. */
   readonly api: string;
 }
@@ -33,7 +34,7 @@ export function chooseVersion(answer: z.output<typeof versionSchema>): EngineVer
       'runtime_missing',
       `${name} speaks no API before ${answer.MinAPIVersion}, Tendril knows ${NEWEST_API.join('.')}`,
     );
-  return { name, api: (isOlder(newest, NEWEST_API) ? newest : NEWEST_API).join('.') };
+  return { name, isPodman, api: (isOlder(newest, NEWEST_API) ? newest : NEWEST_API).join('.') };
 }
 
 function parseApiVersion(text: string): ApiVersion {

@@ -1,8 +1,8 @@
 /**
  * Removes images that no container has used for some time, in the background.
  *
- *  D5. An image is removed only if this node has pulled it, and if no container of the engine uses
- *      it. Containers that have ended or that tendril has not started count as well.
+ *  D5. An image is removed only if this node has pulled or loaded it, and if no container of the
+ *      engine uses it. Containers that have ended or that tendril has not started count as well.
  */
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
@@ -74,9 +74,9 @@ export class ImageCleaner {
 
   async #remove(name: string, { id }: PulledImage): Promise<void> {
     const { images, logger } = this.#components;
-    const present = await this.#engine.inspectImage(name);
+    const present = await this.#engine.images.inspect(name);
     if (present?.Id === id) {
-      if (!(await this.#engine.removeImage(name))) return; // a container has just begun to use it
+      if (!(await this.#engine.images.remove(name))) return; // a container has just begun to use it
       logger.info({ image: name }, 'removed an image that no instance uses');
     }
     await images.forget(name);

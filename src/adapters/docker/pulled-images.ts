@@ -1,6 +1,6 @@
 /**
- * The images that the runtimes of this node have pulled, in one small document. Images that a user
- * has pulled or built are not in it, so tendril never removes them.
+ * The images that the runtimes of this node have pulled or loaded, in one small document. Images
+ * that a user has pulled or built are not in it, so tendril never removes them.
  */
 import * as z from 'zod/mini';
 import type { Store } from '../../ports/store.ts';
@@ -33,6 +33,11 @@ export class PulledImages {
     const image = (await this.#read()).get(name);
     if (image && image.unusedSinceMs !== null)
       await this.put(name, { ...image, unusedSinceMs: null });
+  }
+
+  /** An image that has just arrived. */
+  async add(name: string, id: string): Promise<void> {
+    await this.put(name, { id, unusedSinceMs: null });
   }
 
   async put(name: string, image: PulledImage): Promise<void> {

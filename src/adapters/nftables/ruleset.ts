@@ -44,6 +44,7 @@ export function rulesetOf(table: string, instances: readonly InstanceRules[]): s
 function serviceRules(client: Client, { address, listener }: ServiceAddress): Rule[] {
   const { host, port } = listener;
   const toListener = `ip daddr ${address} ${PROTOCOLS} dnat ip to ${host}:${port}`;
+  if ('uid' in client && client.uid === null) return [['lead_program', toListener]];
   if ('uid' in client)
     return [
       ['lead_program', `meta skuid ${client.uid} ${toListener}`],
@@ -65,6 +66,6 @@ function closingRules(client: Client, { port, protocol, reach }: ClosedPort): Ru
   const remote: Rule = ['guard_received', `iifname != "lo" ${packets} reject`];
   if (reach === 'node') return [remote];
   // Tendril runs as root. The commands of health checks run as the instance.
-  const users = 'uid' in client ? `{ 0, ${client.uid} }` : '0';
+  const users = 'uid' in client && client.uid !== null ? `{ 0, ${client.uid} }` : '0';
   return [remote, ['guard_sent', `oifname "lo" ${packets} meta skuid != ${users} reject`]];
 }

@@ -7,6 +7,7 @@ import { alertLimits } from './alert-limits.ts';
 import { artifactLimits } from './artifact-limits.ts';
 import { configLimits } from './config-limits.ts';
 import { connectionLimits } from './connection-limits.ts';
+import { containerLimits } from './container-limits.ts';
 import { etcdLimits } from './etcd-limits.ts';
 import { formationLimits } from './formation-limits.ts';
 import { gossipLimits } from './gossip-limits.ts';
@@ -122,8 +123,6 @@ export const limits = {
   instanceFiles: 256,
   /** Ports of one service. Protects the size of reports. */
   ports: 32,
-  /** Mounts of one container. Protects the log and the messages to nodes. */
-  mounts: 32,
   /** Volumes of one service. Protects the log and the messages to nodes. */
   volumes: 32,
   /**
@@ -314,19 +313,7 @@ export const limits = {
    * Hundreds of assignments with inline scripts fit.
    */
   documentBytes: 64 * 1024 * 1024,
-  /** Short requests to the container engine at once. Protects small machines. */
-  engineConnections: 8,
-  /**
-   * Time for an answer of the container engine. Protects tendril from an engine that hangs. An
-   * engine under load on an SD card can take long.
-   */
-  engineReplyTimeoutMs: 120_000,
-  /** Time without progress in an image download. Protects a start from registries that hang. */
-  imagePullIdleMs: 300_000,
-  /** First pause between attempts to reach a container engine. Protects the CPU. */
-  engineRetryMinMs: 100,
-  /** Longest pause between attempts to reach a container engine. Protects reports from delay. */
-  engineRetryMaxMs: 5_000,
+  ...containerLimits,
   /**
    * A certificate, key or certificate request as text. Protects the memory of the receiver. It is
    * ten times the usual size, so many names fit.

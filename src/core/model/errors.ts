@@ -272,7 +272,22 @@ const table = {
   image_not_found: {
     status: 422,
     message: 'The image does not exist',
-    hint: 'Check spec.image, and that the node can reach the registry or has the image.',
+    hint: 'Check the name and the tag in spec.image.',
+  },
+  image_refused: {
+    status: 422,
+    message: 'The registry refuses the image',
+    hint: 'Check spec.image, and the username and password in the secret of spec.imageLogin.',
+  },
+  image_unavailable: {
+    status: 503,
+    message: 'The image could not be pulled',
+    hint: 'The node tries again. If it cannot reach the registry, use spec.imageArchive.',
+  },
+  image_archive_invalid: {
+    status: 422,
+    message: 'The image archive cannot be used',
+    hint: 'Write it again with docker save IMAGE, with the name in spec.image, and send it again.',
   },
   node_unsuitable: {
     status: 422,

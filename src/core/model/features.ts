@@ -7,6 +7,7 @@
  * becomes an entry of the log only once all replicas have it: a replica that does not know an entry
  * could not apply it.
  */
+import { isImageArchive } from './container.ts';
 import type { ClientRequest } from './requests.ts';
 import { imageLoginOf } from './secrets.ts';
 import type { ServiceSpec } from './service.ts';
@@ -20,6 +21,7 @@ export const FEATURES = [
   'users',
   'pool',
   'tasks',
+  'operations',
 ] as const;
 export type Feature = (typeof FEATURES)[number];
 
@@ -80,12 +82,24 @@ export function featuresFor(spec: ServiceSpec): readonly Feature[] {
   const isClosed = ports.some(({ reach }) => reach !== 'network');
   const isNew = isClosed || isOfTasks || startsDifferently(spec);
   if (blobs || isNew) features.push('tasks');
+  if (hasNewContainerFields(spec) || blobs?.some(isImageArchive)) features.push('operations');
   return features;
 }
 
 /** Whether it is a container with another entrypoint or user than that of its image. */
 function startsDifferently(spec: ServiceSpec): boolean {
   return spec.runtime === 'container' && (spec.entrypoint ?? spec.user) !== undefined;
+}
+
+const NEW_CONTAINER_FIELDS = [
+  ...['imageArchive', 'imagePullPolicy'],
+  ...['capabilities', 'devices', 'hostNetwork', 'tmpfs'],
+];
+
+/** `spec`: of a service or of any other resource, such as a task. */
+function hasNewContainerFields(spec: unknown): boolean {
+  if (typeof spec !== 'object' || spec === null) return false;
+  return NEW_CONTAINER_FIELDS.some((field) => Reflect.get(spec, field) !== undefined);
 }
 
 const FEATURE_OF_KIND: Readonly<Record<string, Feature>> = {
@@ -114,6 +128,7 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
   switch (request.type) {
     case 'applyResource': {
       const feature = FEATURE_OF_KIND[request.kind] ?? 'configs';
+      if (hasNewContainerFields(request.spec)) return [feature, 'operations'];
       return isForNodes(request.spec) ? [feature, FEATURE_OF_NODE_CONTENTS] : [feature];
     }
     case 'deleteResource':
@@ -124,7 +139,10 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
       return ['releases'];
     case 'wakeService':
       return ['users'];
-    case 'submitRuns':
+    case 'submitRuns': {
+      const isNew = request.works.some(({ program }) => hasNewContainerFields(program));
+      return isNew ? ['tasks', 'operations'] : ['tasks'];
+    }
     case 'cancelRun':
     case 'setObjects':
     case 'deleteObjects':

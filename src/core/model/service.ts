@@ -9,6 +9,7 @@ import { limits } from '../base/limits.ts';
 import type { InstanceBlob } from './artifact.ts';
 import { forManifests } from './compatibility.ts';
 import { TARGET_CHOICES } from './connections.ts';
+import { checkContainer, hostAccessFields, IMAGE_PULL_POLICIES } from './container.ts';
 import {
   cpuSchema,
   durationSchema,
@@ -75,12 +76,6 @@ const portsSchema = z
       ),
     ),
   );
-
-const mountSchema = z.strictObject({
-  source: z.string().check(z.regex(/^\//, 'an absolute path on the node'), z.maxLength(4096)),
-  target: z.string().check(z.regex(/^\//, 'an absolute path in the container'), z.maxLength(4096)),
-  readOnly: z._default(z.boolean(), false),
-});
 
 export const PLACEMENT_POLICIES = [
   'first-fit',
@@ -279,6 +274,10 @@ const containerSpec = z.strictObject({
     .check(z.minLength(1), z.maxLength(512), z.regex(/^[^\s]+$/, 'an image name has no spaces')),
   /** A secret with `username` and `password` for the registry of the image. */
   imageLogin: z.optional(nameSchema),
+  /** Without it: `always` for the tag `latest`, else `if-missing`. */
+  imagePullPolicy: z.optional(z.enum(IMAGE_PULL_POLICIES)),
+  /** An artifact with the output of `docker save`. The node takes the image from there. */
+  imageArchive: z.optional(nameSchema),
   /** Replaces the `ENTRYPOINT` of the image, and takes away its `CMD`. */
   entrypoint: z.optional(words),
   command: z.optional(words),
@@ -287,7 +286,7 @@ const containerSpec = z.strictObject({
     z.string().check(z.regex(/^[\w.-]{1,64}(:[\w.-]{1,64})?$/, 'a user such as 1000 or node:node')),
   ),
   workingDir: z.optional(z.string().check(z.maxLength(4096))),
-  mounts: z._default(z.array(mountSchema).check(z.maxLength(limits.mounts)), []),
+  ...hostAccessFields,
   ...common,
 });
 
@@ -309,7 +308,7 @@ export const serviceSpecSchema = z
       },
     ),
     (context) => {
-      context.issues.push(...checkHealthPorts(context.value));
+      context.issues.push(...checkHealthPorts(context.value), ...checkContainer(context.value));
     },
     (context) => {
       context.issues.push(...checkUserPorts(context.value), ...checkVolumes(context.value));
@@ -317,7 +316,7 @@ export const serviceSpecSchema = z
   );
 /**
  * `sealed` and `blobs`: what the orchestrator has put in the place of `secrets` and `imageLogin`,
- * and of `artifacts`.
+ * and of `artifacts` and `imageArchive`.
  */
 export type ServiceSpec = z.output<typeof serviceSpecSchema> & {
   readonly sealed?: UsedSecrets | undefined;

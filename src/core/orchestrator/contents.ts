@@ -6,6 +6,7 @@
 import type { ConfigSpec } from '../kinds/config/schema.ts';
 import type { SealedSecretSpec } from '../kinds/secret/schema.ts';
 import type { BlobReference } from '../model/artifact.ts';
+import { IMAGE_ARCHIVE_PATH, imageArchiveOf } from '../model/container.ts';
 import { imageLoginOf, type UsedSecret, VARIABLE_PATTERN } from '../model/secrets.ts';
 import type { InstanceFile, ServiceSpec } from '../model/service.ts';
 import type { ResourceRecord } from './records.ts';
@@ -27,7 +28,7 @@ export function resourcesUsedBy(spec: UserOfContents): string[] {
     ...spec.secrets.map(({ name }) => `Secret/${name}`),
     ...(imageLogin === undefined ? [] : [`Secret/${imageLogin}`]),
     ...certificatesOf(spec).map((name) => `Secret/${name}`),
-    ...spec.artifacts.map(({ name }) => `Artifact/${name}`),
+    ...artifactsOf(spec).map(({ name }) => `Artifact/${name}`),
   ];
 }
 
@@ -41,12 +42,22 @@ export function missingContents(state: Contents, spec: UserOfContents): string[]
   const login = imageLogin === undefined ? null : secretNamed(state, imageLogin);
   if (login && !('username' in login.digests && 'password' in login.digests))
     missing.push(`username and password in secret ${imageLogin}`);
+  const archive = imageArchiveOf(spec);
+  if (archive !== undefined && artifactNamed(state, archive)?.folder)
+    missing.push(`an image archive in artifact ${archive}, which is a folder`);
   for (const name of certificatesOf(spec)) {
     const { digests } = secretNamed(state, name) ?? {};
     if (digests && !('certificate' in digests && 'key' in digests))
       missing.push(`certificate and key in secret ${name}`);
   }
   return missing;
+}
+
+/** Includes the archive with the image. */
+function artifactsOf(spec: UserOfContents): ServiceSpec['artifacts'] {
+  const name = imageArchiveOf(spec);
+  if (name === undefined) return spec.artifacts;
+  return [...spec.artifacts, { name, path: IMAGE_ARCHIVE_PATH }];
 }
 
 /** The secrets with the certificates of published hosts. */
@@ -85,13 +96,13 @@ export function withContents(state: Contents, spec: ServiceSpec): ServiceSpec {
     publish: spec.publish.map(({ certificate: _, ...port }) => port),
   };
   return spec.runtime === 'container'
-    ? { ...spec, ...contents, imageLogin: undefined }
+    ? { ...spec, ...contents, imageLogin: undefined, imageArchive: undefined }
     : { ...spec, ...contents };
 }
 
-function blobsOf(state: Contents, { artifacts }: ServiceSpec): ServiceSpec['blobs'] {
-  const blobs = artifacts.flatMap(({ name, path }) => {
-    const present = state.resource('Artifact', name)?.spec as BlobReference | undefined;
+function blobsOf(state: Contents, spec: ServiceSpec): ServiceSpec['blobs'] {
+  const blobs = artifactsOf(spec).flatMap(({ name, path }) => {
+    const present = artifactNamed(state, name);
     return present ? { name, path, ...present } : [];
   });
   return blobs.length === 0 ? undefined : blobs;
@@ -116,6 +127,10 @@ function sealedSecretsOf(state: Contents, spec: ServiceSpec): ServiceSpec['seale
   });
   if (found.length === 0) return undefined;
   return { used: found.map(({ used }) => used), texts: found.map(({ text }) => text) };
+}
+
+function artifactNamed(state: Contents, name: string): BlobReference | undefined {
+  return state.resource('Artifact', name)?.spec as BlobReference | undefined;
 }
 
 export function secretNamed(state: Contents, name: string): SealedSecretSpec | undefined {

@@ -1,0 +1,188 @@
+/**
+ * Brings images into the engine, from registries and from archives. It is loaded with the first
+ * transfer.
+ *
+ *  D6. Instances that wait for the same image share one transfer. An archive is loaded once.
+ */
+import { createHash } from 'node:crypto';
+import { open } from 'node:fs/promises';
+import { pipeline, type Readable } from 'node:stream';
+import { createGunzip } from 'node:zlib';
+import { formatDuration } from '../../core/base/duration.ts';
+import { limits } from '../../core/base/limits.ts';
+import { type Result, refused } from '../../core/base/result.ts';
+import { canonicalArchitecture } from '../../core/capacity/architecture.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { ImageLogin } from '../../core/model/secrets.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { ImageArchive } from './container-config.ts';
+import type { EngineApi } from './engine-api.ts';
+import type { ImageTransfer } from './engine-images.ts';
+import type { InspectedImage } from './engine-schemas.ts';
+import { parseImageReference } from './image-reference.ts';
+import type { PulledImages } from './pulled-images.ts';
+
+export interface ImageTransfersComponents {
+  readonly clock: Clock;
+  readonly engine: EngineApi;
+  readonly images: PulledImages;
+}
+
+/** The engine passes on the messages of registries, without their error codes. */
+const LOGIN_REFUSED = /unauthorized|authentication required|access.* denied|denied:|no basic auth/i;
+const IMAGE_UNKNOWN =
+  /manifest unknown|not found|name unknown|no matching manifest|no image found/i;
+/** Most 64-bit machines also run these programs of 32 bits. */
+const SMALLER_ARCHITECTURES: Readonly<Record<string, string>> = { amd64: '386', arm64: 'arm' };
+const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
+
+export class ImageTransfers {
+  readonly #components: ImageTransfersComponents;
+  readonly #transfers = new Map<string, Promise<void>>();
+  /** Archives that lack their image, by `archiveTag`. Loading them again would not help. */
+  readonly #mismatches = new Map<string, CodedError>();
+
+  constructor(components: ImageTransfersComponents) {
+    this.#components = components;
+  }
+
+  /**
+   * Rejects with `image_refused` or `image_not_found` if the registry says so, and with
+   * `image_unavailable` if it gives no usable answer.
+   */
+  async pull(image: string, login: ImageLogin | null, signal: AbortSignal): Promise<void> {
+    const key = JSON.stringify([image, login]);
+    await this.#share(key, () => this.#pull(image, login), signal);
+  }
+
+  /** Returns the name under which the engine has `image` of this archive. */
+  async load(image: string, archive: ImageArchive, signal: AbortSignal): Promise<string> {
+    const tag = archiveTag(image, archive);
+    const mismatch = this.#mismatches.get(tag);
+    if (mismatch) throw mismatch;
+    await this.#share(tag, () => this.#provide(image, archive, tag), signal);
+    return tag;
+  }
+
+  /** `signal` ends the wait, not the transfer: other callers may need the image. */
+  async #share(key: string, start: () => Promise<void>, signal: AbortSignal): Promise<void> {
+    const transfer = this.#transfers.get(key) ?? start().finally(() => this.#transfers.delete(key));
+    this.#transfers.set(key, transfer);
+    const aborted = new Promise<never>((_, reject) => {
+      const abort = () => reject(new CodedError('unavailable', 'stopped before its image arrived'));
+      if (signal.aborted) abort();
+      else signal.addEventListener('abort', abort, { once: true });
+    });
+    await Promise.race([transfer, aborted]);
+  }
+
+  async #pull(image: string, login: ImageLogin | null): Promise<void> {
+    const { engine, images } = this.#components;
+    const outcome = await this.#watch((transfer) => engine.images.pull(image, login, transfer));
+    if (!outcome.ok) throw pullFailure(image, login, outcome.error);
+    const pulled = await engine.images.inspect(image);
+    if (pulled) await images.add(image, pulled.Id);
+  }
+
+  async #provide(image: string, archive: ImageArchive, tag: string): Promise<void> {
+    const { engine } = this.#components;
+    const loaded = (await engine.images.inspect(tag)) ?? (await this.#load(image, archive, tag));
+    const needed = canonicalArchitecture(loaded.Architecture);
+    const own = canonicalArchitecture((await engine.info()).architecture);
+    if (needed !== own && needed !== SMALLER_ARCHITECTURES[own])
+      throw new CodedError(
+        'node_unsuitable',
+        `it is ${own}, but ${image} in artifact ${archive.name} is for ${needed}`,
+      );
+  }
+
+  async #load(image: string, archive: ImageArchive, tag: string): Promise<InspectedImage> {
+    const { engine, images } = this.#components;
+    const before = new Set(await engine.images.listIds());
+    const names = await this.#send(archive);
+    const ids = new Set<string>();
+    for (const name of names) {
+      const loaded = await engine.images.inspect(name);
+      if (loaded) ids.add(loaded.Id);
+      if (loaded && !before.has(loaded.Id)) await images.add(name, loaded.Id);
+    }
+    // An archive keeps no digest of a registry, but the id of an image is a digest too.
+    const wanted = await engine.images.inspect(parseImageReference(image).digest ?? image);
+    if (wanted === null || !ids.has(wanted.Id)) {
+      const what = `artifact ${archive.name} has ${names.join(', ') || 'no image'}, not ${image}`;
+      const mismatch = new CodedError('image_archive_invalid', what);
+      this.#mismatches.set(tag, mismatch);
+      throw mismatch;
+    }
+    await engine.images.tag(wanted.Id, tag);
+    await images.add(tag, wanted.Id);
+    return wanted;
+  }
+
+  async #send({ name, source }: ImageArchive): Promise<readonly string[]> {
+    const { engine } = this.#components;
+    const file = await openArchive(source);
+    const outcome = await this.#watch(async (transfer) => {
+      const loaded = engine.images.load(file.pause().on('data', transfer.onProgress), transfer);
+      return await loaded
+        .catch((error: unknown) => {
+          if (file.errored === null) throw error;
+          return refused(file.errored.message);
+        })
+        .finally(() => file.destroy());
+    });
+    if (outcome.ok) return outcome.value;
+    const problem = outcome.error.replace(/:?\n.*/s, ''); // Podman adds a line for each format
+    throw new CodedError('image_archive_invalid', `artifact ${name} (${problem})`);
+  }
+
+  /** Ends a transfer that makes no progress. That, and a broken stream, become a refusal. */
+  async #watch<T>(
+    run: (transfer: ImageTransfer) => Promise<Result<T, string>>,
+  ): Promise<Result<T, string>> {
+    const { clock } = this.#components;
+    const stalled = new AbortController();
+    const startTimer = () => clock.startTimer(limits.imagePullIdleMs, () => stalled.abort());
+    let cancelTimer = startTimer();
+    const onProgress = () => {
+      cancelTimer();
+      cancelTimer = startTimer();
+    };
+    try {
+      return await run({ onProgress, signal: stalled.signal });
+    } catch (error) {
+      if (stalled.signal.aborted)
+        return refused(`no progress for ${formatDuration(limits.imagePullIdleMs)}`);
+      if (error instanceof CodedError) throw error;
+      throw new CodedError('unavailable', 'the container engine has ended the transfer', [], error);
+    } finally {
+      cancelTimer();
+    }
+  }
+}
+
+/**
+ * The name in the archive is not enough: the next archive may have another image with the same
+ * name, and a rollback needs the old image.
+ */
+function archiveTag(image: string, { sha256 }: ImageArchive): string {
+  const hash = createHash('sha256').update(`${sha256} ${image}`).digest('hex');
+  return `localhost/tendril-archive:${hash.slice(0, 32)}`;
+}
+
+/** Unpacks gzip, because Podman 4 does not. */
+async function openArchive(path: string): Promise<Readable> {
+  const file = await open(path);
+  const { buffer } = await file.read(Buffer.alloc(GZIP_MAGIC.length), 0, GZIP_MAGIC.length, 0);
+  const bytes = file.createReadStream();
+  return buffer.equals(GZIP_MAGIC) ? pipeline(bytes, createGunzip(), () => undefined) : bytes;
+}
+
+function pullFailure(image: string, login: ImageLogin | null, message: string): CodedError {
+  if (LOGIN_REFUSED.test(message)) {
+    const advice = login === null ? 'check its name, or set imageLogin' : 'check its imageLogin';
+    return new CodedError('image_refused', `${image}: ${advice} (${message})`);
+  }
+  const code = IMAGE_UNKNOWN.test(message) ? 'image_not_found' : 'image_unavailable';
+  return new CodedError(code, `${image} (${message})`);
+}

@@ -1,0 +1,26 @@
+/** The limits of containers and their engine: a part of limits.ts. */
+export const containerLimits = {
+  /**
+   * Mounts of one container, and also its devices and its folders in memory. Protects the log and
+   * the messages to nodes.
+   */
+  mounts: 32,
+  /** Capabilities that a container adds or drops. Protects the log. Linux has about 40. */
+  capabilities: 64,
+  /** Short requests to the container engine at once. Protects small machines. */
+  engineConnections: 8,
+  /**
+   * Time for an answer of the container engine. Protects tendril from an engine that hangs. An
+   * engine under load on an SD card can take long.
+   */
+  engineReplyTimeoutMs: 120_000,
+  /**
+   * Time without progress while an image is pulled or loaded. Protects a start from registries that
+   * hang. It ends before the default deadline of an update.
+   */
+  imagePullIdleMs: 180_000,
+  /** First pause between attempts to reach a container engine. Protects the CPU. */
+  engineRetryMinMs: 100,
+  /** Longest pause between attempts to reach a container engine. Protects reports from delay. */
+  engineRetryMaxMs: 5_000,
+} as const;

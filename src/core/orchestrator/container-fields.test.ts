@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest';
+import { featuresFor, featuresForRequest } from '../model/features.ts';
+import { serviceSpecSchema } from '../model/service.ts';
+import { declaredTaskSchema, workOf } from '../model/task.ts';
+import { validate } from '../model/validation.ts';
+import { missingContents, withContents } from './contents.ts';
+
+const plain = { runtime: 'container', image: 'app:1' };
+const specOf = (fields: object) => serviceSpecSchema.parse({ ...plain, ...fields });
+const withArtifact = (folder: boolean) => ({
+  resource: () => ({ spec: { sha256: 'a'.repeat(64), bytes: 1, folder } }),
+});
+
+test.each<[object, string]>([
+  [{ imageArchive: 'a', imagePullPolicy: 'always' }, 'imagePullPolicy'],
+  [{ imageArchive: 'a', imageLogin: 'b' }, 'imageLogin'],
+  [{ hostNetwork: true, ports: [{ containerPort: 80 }] }, 'ports[0].containerPort'],
+  [{ devices: [{ source: 'ttyUSB0' }] }, 'devices[0].source'],
+  [{ capabilities: { add: ['net_admin'] } }, 'capabilities.add[0]'],
+  [{ capabilities: { drop: Array(65).fill('KILL') } }, 'capabilities.drop'],
+  [{ tmpfs: [{ path: 'tmp' }] }, 'tmpfs[0].path'],
+])('refuses %j', (fields, field) => {
+  expect(validate(serviceSpecSchema, { ...plain, ...fields })).toMatchObject({
+    error: [{ field }],
+  });
+});
+
+test.each<object>([
+  { imageArchive: 'a' },
+  { imagePullPolicy: 'never' },
+  { capabilities: { drop: ['ALL'] } },
+  { devices: [{ source: '/dev/a' }] },
+  { hostNetwork: true },
+  { tmpfs: [{ path: '/a' }] },
+])('older nodes and replicas do not get %j', (fields) => {
+  const task = declaredTaskSchema.parse({ ...plain, ...fields });
+  const needs = [
+    featuresFor(withContents(withArtifact(false), specOf(fields))),
+    featuresForRequest({ type: 'applyResource', kind: 'Task', name: 'a', labels: {}, spec: task }),
+    featuresForRequest({ type: 'submitRuns', works: [workOf(task)], runs: [] }),
+  ];
+  for (const features of needs) expect(features).toContain('operations');
+  expect(featuresFor(specOf({}))).toEqual([]);
+});
+
+test('an image archive is an artifact that exists and is a file', () => {
+  const spec = specOf({ imageArchive: 'a' });
+  expect(missingContents({ resource: () => undefined }, spec)).toEqual(['artifact a']);
+  expect(missingContents(withArtifact(true), spec)).toEqual([expect.stringContaining('a folder')]);
+  expect(missingContents(withArtifact(false), spec)).toEqual([]);
+});
