@@ -18,6 +18,8 @@ process.exitCode = await runProgram(
       (await import('./server/stored-decisions.ts')).readStoredDecisions(directory),
     isolation: async () => (await import('./adapters/native/isolation.ts')).detectProtection(),
     python: async () => (await import('./adapters/native/python.ts')).detectPython(),
+    containers: async (env) =>
+      (await import('./adapters/docker/diagnose-engine.ts')).diagnoseEngine(env),
     latency: async () => (await import('./server/latency-probe.ts')).detectLatencyProbe(),
     dataDirectory: (option) => chooseDataDirectory({ option, environment: process.env }),
   }),

@@ -39,6 +39,8 @@ export interface Shell {
   isolation(): Promise<IsolationFinding>;
   /** The Python that a node of this user would use. `detail`: its version, or the problem. */
   python(): Promise<{ readonly available: boolean; readonly detail: string }>;
+  /** The container engine that a node would use. `advice`: what to do if it cannot. */
+  containers(env: Shell['env']): Promise<{ readonly finding: string; readonly advice?: string }>;
   /** How a node of this user would measure the round trips of users. */
   latency(): Promise<{ readonly available: boolean; readonly detail: string }>;
   /** Reads a data directory without changing it; no tendril may be using it. */
@@ -63,7 +65,13 @@ export function printable(text: string): string {
 export function processShell(
   given: Pick<
     Shell,
-    'software' | 'dataDirectory' | 'isolation' | 'python' | 'latency' | 'storedDecisions'
+    | 'software'
+    | 'dataDirectory'
+    | 'isolation'
+    | 'python'
+    | 'containers'
+    | 'latency'
+    | 'storedDecisions'
   >,
 ): Shell {
   const interrupt = new AbortController();

@@ -1,3 +1,5 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CliRig } from '../testing/cli-rig.ts';
 
@@ -36,6 +38,24 @@ describe('doctor', () => {
         'certificate',
       ]),
     );
+  });
+
+  it('says what is wrong with DOCKER_HOST, and which socket there is', async () => {
+    const doctor = async (env: Record<string, string>) => (await rig.run('doctor', { env })).stdout;
+    const remote = await doctor({ DOCKER_HOST: 'ssh://ada:tiger@box' });
+    expect(remote).toMatch(/warn +containers +DOCKER_HOST is of kind ssh:.*\n.*on this machine/);
+    expect(remote).not.toContain('tiger');
+    const file = join(rig.directory, 'docker.sock');
+    await writeFile(file, '');
+    expect(await doctor({ DOCKER_HOST: `unix://${file}` })).toContain(
+      `no container engine answers at ${file} (DOCKER_HOST)`,
+    );
+    const missing = await doctor({
+      DOCKER_HOST: 'unix:///no.sock',
+      XDG_RUNTIME_DIR: rig.directory,
+    });
+    expect(missing).toContain('there is no socket /no.sock (DOCKER_HOST)');
+    expect(missing).toContain(`Set DOCKER_HOST=unix://${file}`);
   });
 
   it('fails with advice when the orchestrator is unreachable', async () => {

@@ -1,14 +1,12 @@
 /** The checks of `tendril doctor` for this machine: whether a node could run here. */
 import { constants } from 'node:fs';
 import { access, readFile, statfs } from 'node:fs/promises';
-import { request } from 'node:http';
 import { dirname } from 'node:path';
 import { readableBytes } from '../output/amounts.ts';
 import type { Shell } from '../shell.ts';
 import type { Check } from './check.ts';
 
 const NODE_MAJOR_MIN = 20;
-const PROBE_TIMEOUT_MS = 3_000;
 /** Enough for two snapshots, and the output of a dozen instances. */
 const DISK_WARN_BYTES = 1024 ** 3;
 const DISK_FAIL_BYTES = 128 * 1024 ** 2;
@@ -23,7 +21,7 @@ export async function checkMachine(
     ...(await Promise.all([
       checkDataDirectory(dataDir),
       checkDisk(dataDir),
-      checkDocker(shell),
+      checkContainers(shell),
       checkPython(shell),
       checkCgroups(),
       checkIsolation(shell),
@@ -87,55 +85,9 @@ async function nearestExisting(path: string): Promise<string> {
   }
 }
 
-async function checkDocker(shell: Shell): Promise<Check> {
-  const name = 'containers';
-  const host = shell.env.DOCKER_HOST ?? '';
-  const socketPath = host.startsWith('unix://')
-    ? host.slice('unix://'.length)
-    : '/var/run/docker.sock';
-  try {
-    const version = await dockerVersion(socketPath);
-    return { name, result: 'ok', finding: `Docker Engine ${version} at ${socketPath}` };
-  } catch (error) {
-    const code = (error as NodeJS.ErrnoException).code ?? '';
-    const finding = `no container engine answers at ${socketPath}`;
-    if (code === 'EACCES')
-      return {
-        name,
-        result: 'warn',
-        finding: `this user cannot access ${socketPath}`,
-        advice: 'Add the user to the group docker, then log in again.',
-      };
-    return {
-      name,
-      result: 'warn',
-      finding,
-      advice: 'To run containers, install Docker or Podman and start it.',
-    };
-  }
-}
-
-function dockerVersion(socketPath: string): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const asked = request(
-      { socketPath, path: '/version', timeout: PROBE_TIMEOUT_MS },
-      (response) => {
-        let text = '';
-        response.setEncoding('utf8');
-        response.on('data', (part: string) => {
-          text += part;
-          if (text.length > 65_536) asked.destroy(new Error('too long'));
-        });
-        response.on('error', reject);
-        response.on('end', () =>
-          resolve(/"Version":\s*"([^"]+)"/.exec(text)?.[1] ?? 'of an unknown version'),
-        );
-      },
-    );
-    asked.on('timeout', () => asked.destroy(new Error('timeout')));
-    asked.on('error', reject);
-    asked.end();
-  });
+async function checkContainers(shell: Shell): Promise<Check> {
+  const { advice, finding } = await shell.containers(shell.env);
+  return { name: 'containers', result: advice === undefined ? 'ok' : 'warn', finding, advice };
 }
 
 async function checkPython(shell: Shell): Promise<Check> {

@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
+import { diagnoseEngine } from '../../adapters/docker/diagnose-engine.ts';
 import { detectProtection } from '../../adapters/native/isolation.ts';
 import { detectPython } from '../../adapters/native/python.ts';
 import { Authority, type AuthorityDocuments, makeAuthority } from '../../adapters/tls/authority.ts';
@@ -125,6 +126,7 @@ export class CliRig {
       storedDecisions: readStoredDecisions,
       isolation: detectProtection,
       python: detectPython,
+      containers: diagnoseEngine,
       latency: detectLatencyProbe,
       dataDirectory: (option) => Promise.resolve(option ?? join(this.directory, 'data')),
     };
