@@ -7,6 +7,7 @@ set -eu
 tools='
 dockerd:docker.io
 docker:docker.io
+podman:podman
 busybox:busybox-static
 mosquitto:mosquitto
 etcd:etcd-server

@@ -1,0 +1,301 @@
+/**
+ * What docs/containers.md promises of images and of the access to the node, for any engine. It has
+ * to be a private engine.
+ */
+import { execFileSync } from 'node:child_process';
+import { mkdtemp, readFile, readlink, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type * as z from 'zod/mini';
+import { ContainerRuntime } from '../../src/adapters/docker/container-runtime.ts';
+import { diagnoseEngine } from '../../src/adapters/docker/diagnose-engine.ts';
+import { components } from '../../src/adapters/docker/testing.ts';
+import { VirtualClock } from '../../src/adapters/memory/clock.ts';
+import { hashOf } from '../../src/cli/contents/sources.ts';
+import { limits } from '../../src/core/base/limits.ts';
+import { IMAGE_ARCHIVE_PATH as path } from '../../src/core/model/container.ts';
+import { serviceSpecSchema } from '../../src/core/model/service.ts';
+import type { Client } from '../../src/ports/network-rules.ts';
+import type { StartRequest } from '../../src/ports/runtime.ts';
+import { type EngineRig, writeBusyboxTar } from '../rig/docker.ts';
+import { type RegistryRig, startRegistryRig } from '../rig/registry.ts';
+import { containerFixture } from './container-fixture.ts';
+import { answers, freePort, RuntimeNode, until } from './runtime-node.ts';
+
+type Fields = Partial<Extract<z.input<typeof serviceSpecSchema>, { runtime: 'container' }>>;
+
+/** `image`: one with busybox, which the engine has. */
+export function engineConformance(name: string, rigOf: () => EngineRig, image: string): void {
+  let rig: EngineRig;
+  let registry: RegistryRig;
+  let directory: string;
+  let node: RuntimeNode;
+  let warnings: string[];
+
+  function requestOf(id: string, fields: Fields, more: Partial<StartRequest> = {}): StartRequest {
+    const spec = serviceSpecSchema.parse({
+      ...{ runtime: 'container', image, command: ['sleep', '1000000'] },
+      ...fields,
+    });
+    node.started.add(id);
+    return {
+      ...{ assignment: { id, service: 'sample', spec }, hostPorts: {}, address: '127.0.0.1' },
+      onWarning: (warning) => warnings.push(warning),
+      ...more,
+    };
+  }
+
+  async function archiveRequest(id: string, wanted: string, source: string): Promise<StartRequest> {
+    const request = requestOf(id, { image: wanted }, { artifacts: [{ path, source }] });
+    const blobs = [{ name: 'saved', path, folder: false, ...(await hashOf(source)) }];
+    const { assignment } = request;
+    return { ...request, assignment: { ...assignment, spec: { ...assignment.spec, blobs } } };
+  }
+
+  /** Starts the instance, and returns the output of the script in it. */
+  async function run(request: StartRequest, script = 'cat /etc/release'): Promise<string> {
+    await node.runtime.start(request);
+    return (await node.execute(request, script)).lines.join('\n');
+  }
+
+  /** The engine does not keep the image. */
+  async function save(saved: string, release: string): Promise<string> {
+    const file = join(directory, `${release}.tar`);
+    await rig.makeBusyboxImage(saved, release);
+    await rig.docker('save', '--output', file, saved);
+    await rig.docker('rmi', saved);
+    return file;
+  }
+
+  const failure = (code: string, message: RegExp) => ({
+    code,
+    message: expect.stringMatching(message),
+  });
+
+  describe(`engine ${name}`, () => {
+    beforeEach(async () => {
+      rig = rigOf();
+      registry = await startRegistryRig();
+      directory = await mkdtemp(join(tmpdir(), 'tendril-engine-'));
+      // An engine does not fetch a layer that it has from another test.
+      await registry.push(directory);
+      node = new RuntimeNode(containerFixture(rig, image), directory, `uid-${performance.now()}`);
+      warnings = [];
+      await node.open();
+    });
+
+    afterEach(async () => {
+      await node.dispose();
+      await registry.stop();
+      await rm(directory, { recursive: true });
+    });
+
+    it('is found by doctor', async () => {
+      expect(await diagnoseEngine({ DOCKER_HOST: rig.dockerHost })).toEqual({
+        finding: expect.stringMatching(`^${name} \\d.* at ${rig.socketPath}`),
+      });
+    });
+
+    it('pulls with a login, and says what to check if the registry refuses', async () => {
+      registry.requireLogin('ada:tiger');
+      const fields = { image: `${registry.repository}:1` };
+      const withLogin = (password: string) => {
+        const imageLogin = { username: 'ada', password, registry: undefined };
+        const writeFiles = () => ({ folders: [], changed: [] });
+        return requestOf('a-1', fields, { secrets: { env: {}, imageLogin, writeFiles } });
+      };
+      await expect(run(requestOf('a-1', fields))).rejects.toMatchObject(
+        failure('image_refused', /or set imageLogin/),
+      );
+      await expect(run(withLogin('lion'))).rejects.toMatchObject(
+        failure('image_refused', /^(?!.*lion).*check its imageLogin/),
+      );
+      expect(await run(withLogin('tiger'))).toBe(directory);
+    });
+
+    it('tells an unknown tag from half an image, and pulls again later', async () => {
+      const { repository } = registry;
+      await expect(run(requestOf('a-1', { image: `${repository}:2` }))).rejects.toMatchObject({
+        code: 'image_not_found',
+      });
+      registry.cutLayers(true);
+      const request = requestOf('a-1', { image: `${repository}:1` });
+      await expect(run(request)).rejects.toMatchObject({ code: 'image_unavailable' });
+      registry.cutLayers(false);
+      expect(await run(request)).toBe(directory);
+    });
+
+    it('gives up a pull that hangs, and starts other containers meanwhile', async () => {
+      const clock = new VirtualClock();
+      const init = { node: node.uid, dockerHost: rig.dockerHost };
+      const hurried = new ContainerRuntime({ ...components, clock }, init);
+      registry.holdLayers(true);
+      let error: unknown;
+      hurried.start(requestOf('a-1', { image: `${registry.repository}:1` })).catch((thrown) => {
+        error = thrown;
+      });
+      await until('the layer is asked for', () => registry.layerRequests() > 0);
+      await hurried.start(requestOf('b-1', {}));
+      expect(error).toBeUndefined();
+      clock.advance(limits.imagePullIdleMs);
+      await until('it gives up', () => error !== undefined);
+      expect(error).toMatchObject(failure('image_unavailable', /no progress for 3m/));
+      await hurried.close();
+    });
+
+    it('renews `latest` and `always` for new instances, and other images never', async () => {
+      const [latest, one] = [registry.repository, `${registry.repository}:1`];
+      await run(requestOf('a-1', { image: latest }));
+      await run(requestOf('b-1', { image: one }));
+      await registry.push('newer');
+      for (const imagePullPolicy of ['if-missing', 'never'] as const)
+        expect(await run(requestOf(imagePullPolicy, { image: latest, imagePullPolicy }))).toBe(
+          directory,
+        );
+      expect(await run(requestOf('b-2', { image: one }))).toBe(directory);
+      expect(await run(requestOf('a-2', { image: latest }))).toBe('newer');
+      expect(await run(requestOf('b-3', { image: one, imagePullPolicy: 'always' }))).toBe('newer');
+    });
+
+    it('keeps a `latest` that a user has put on the node', async () => {
+      await rig.makeBusyboxImage(registry.repository, 'built here');
+      expect(await run(requestOf('a-1', { image: registry.repository }))).toBe('built here');
+    });
+
+    it('never pulls with `never`', async () => {
+      const request = requestOf('a-1', { image: registry.repository, imagePullPolicy: 'never' });
+      await expect(run(request)).rejects.toMatchObject(failure('node_unsuitable', /it lacks/));
+      expect(registry.layerRequests()).toBe(0);
+    });
+
+    it('D7: restarts without a registry, and starts with the old image if it is away', async () => {
+      const fields: Fields = { image: `${registry.repository}:1`, imagePullPolicy: 'always' };
+      await run(requestOf('a-1', fields));
+      await node.runtime.stop('a-1', 0);
+      await node.restart();
+      registry.requireLogin('ada:tiger');
+      expect(await run(requestOf('a-1', fields))).toBe(directory);
+      await expect(run(requestOf('a-2', fields))).rejects.toMatchObject({ code: 'image_refused' });
+      expect(warnings).toEqual([]);
+      await registry.stop();
+      expect(await run(requestOf('a-2', fields))).toBe(directory);
+      expect(warnings).toEqual([expect.stringMatching(/^uses the image.*connection refused/)]);
+    });
+
+    it('D6: loads an archive once, and keeps the images of two archives apart', async () => {
+      const [first, second] = [await save('saved:1', 'first'), await save('saved:1', 'second')];
+      const again = await archiveRequest('a-3', 'saved:1', first);
+      expect(await run(await archiveRequest('a-1', 'saved:1', first))).toBe('first');
+      expect(await run(await archiveRequest('a-2', 'saved:1', second))).toBe('second');
+      await node.restart();
+      await rm(first);
+      expect(await run(again)).toBe('first');
+    });
+
+    it('loads an archive that is compressed with gzip, but not half of it', async () => {
+      const file = await save('packed:1', 'packed');
+      execFileSync('gzip', [file]);
+      expect(await run(await archiveRequest('a-1', 'packed:1', `${file}.gz`))).toBe('packed');
+      await truncate(`${file}.gz`, 100_000);
+      await expect(
+        run(await archiveRequest('a-2', 'packed:1', `${file}.gz`)),
+      ).rejects.toMatchObject(failure('image_archive_invalid', /unexpected end of file/));
+    });
+
+    it('refuses an archive with another image, also if the node has the wanted one', async () => {
+      const file = await save('other:1', 'other');
+      const request = await archiveRequest('a-1', image, file);
+      const refusal = failure('image_archive_invalid', /artifact saved has \S*other:1, not /);
+      await expect(run(request)).rejects.toMatchObject(refusal);
+      await rm(file); // the second attempt does not load it
+      await expect(run(request)).rejects.toMatchObject(refusal);
+    });
+
+    it('refuses half an archive, and a file that is no archive', async () => {
+      const file = await save('half:1', 'half');
+      await truncate(file, Math.floor((await stat(file)).size / 2));
+      const refusal = failure('image_archive_invalid', /artifact saved/);
+      await expect(run(await archiveRequest('a-1', 'half:1', file))).rejects.toMatchObject(refusal);
+      await writeFile(file, 'no archive'.repeat(3_000_000));
+      await expect(run(await archiveRequest('a-1', 'half:1', file))).rejects.toMatchObject(refusal);
+    });
+
+    it('refuses an archive for another architecture', async () => {
+      await writeBusyboxTar(directory, join(directory, 'layer.tar'));
+      const layer = `sha256:${(await hashOf(join(directory, 'layer.tar'))).sha256}`;
+      const rootfs = { type: 'layers', diff_ids: [layer] };
+      const files = {
+        'config.json': { architecture: 's390x', os: 'linux', config: {}, rootfs },
+        'manifest.json': [{ Config: 'config.json', RepoTags: ['big:1'], Layers: ['layer.tar'] }],
+      };
+      for (const [file, json] of Object.entries(files))
+        await writeFile(join(directory, file), JSON.stringify(json));
+      execFileSync('tar', ['-cf', 'big.tar', 'layer.tar', ...Object.keys(files)], {
+        cwd: directory,
+      });
+      const request = await archiveRequest('a-1', 'big:1', join(directory, 'big.tar'));
+      await expect(run(request)).rejects.toMatchObject(
+        failure('node_unsuitable', /big:1 in artifact saved is for s390x/),
+      );
+    });
+
+    it('passes devices, and names a missing device', async () => {
+      // Containers may not open this device by default.
+      const source = '/dev/loop-control';
+      const open =
+        'for way in "<" ">"; do sh -c "true $way /dev/a" 2>/dev/null && echo "$way"; done';
+      const device = { source, target: '/dev/a' };
+      expect(await run(requestOf('a-1', { devices: [device] }), open)).toBe('<\n>');
+      const readOnly = { devices: [{ ...device, readOnly: true }] };
+      expect(await run(requestOf('a-2', readOnly), open)).toBe('<');
+      const missing = requestOf('a-3', { devices: [{ source: '/dev/ttyUSB77' }] });
+      await expect(run(missing)).rejects.toMatchObject(
+        failure('node_unsuitable', /device \/dev\/ttyUSB77: no such file/),
+      );
+      expect(await node.found('a-3')).toBeUndefined();
+    });
+
+    it('adds and drops capabilities, and names an unknown capability', async () => {
+      const capabilities = { drop: ['ALL'], add: ['NET_ADMIN'] };
+      const shown = await run(requestOf('a-1', { capabilities }), 'grep CapEff /proc/1/status');
+      expect(shown).toMatch(/\s0+1000$/);
+      const unknown = requestOf('a-2', { capabilities: { add: ['NET_ADMN'] } });
+      await expect(run(unknown)).rejects.toThrow(/NET_ADMN/);
+    });
+
+    it('has folders in memory, with a limit, for any user', async () => {
+      const fields = { user: '1000', tmpfs: [{ path: '/new', size: '1Mi' }] };
+      const fill = 'head -c 2000000 /dev/zero > /new/a 2>/dev/null; wc -c < /new/a';
+      expect(await run(requestOf('a-1', fields), fill)).toBe(String(2 ** 20));
+    });
+
+    it('listens in the network of its node, and finds used services by name', async () => {
+      const port = await freePort();
+      const clients: Client[] = [];
+      const network = {
+        hosts: { db: '127.77.0.1' },
+        admit: async (client: Client) => void clients.push(client),
+      };
+      const command = ['sh', '-c', 'until [ -e /go ]; do sleep 0.05; done; httpd -f -p $PORT -h /'];
+      const fields = { hostNetwork: true, ports: [{}], command };
+      const request = requestOf('a-1', fields, { hostPorts: { http: port }, network });
+      const { ports } = request.assignment.spec;
+      expect(await run(request, 'readlink /proc/1/ns/net')).toBe(
+        await readlink('/proc/self/ns/net'),
+      );
+      expect(await run(request, 'grep db /etc/hosts')).toMatch(/^127\.77\.0\.1\s+db$/m);
+      expect(await readFile('/etc/hosts', 'utf8')).not.toContain('127.77.0.1');
+      expect(clients).toEqual([{ uid: null }]);
+      expect(await node.runtime.closedPorts('a-1', ports)).toHaveLength(1);
+      await run(request, 'touch /index.html /go');
+      await until('it answers', () => answers(port));
+      await until(
+        'it is open',
+        async () => (await node.runtime.closedPorts('a-1', ports)).length < 1,
+      );
+      const listening = await node.runtime.listeningProcess('a-1', ports);
+      expect(listening).toEqual({ pid: expect.any(Number), ports: [port], proxy: undefined });
+    });
+  });
+}
