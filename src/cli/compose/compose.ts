@@ -67,7 +67,19 @@ function portsFor(draft: Draft, neighbours: Neighbours<Draft>): DeclaredPort[] {
         ...{ name: `tcp-${containerPort}`, containerPort, protocol: 'tcp', reach: 'services' },
       },
   );
-  return [...used, ...declared.filter((port) => !used.includes(port))];
+  const all = [...used, ...declared.filter((port) => !used.includes(port))];
+  return draft.service.network_mode === 'host' ? portsOnNode(all, draft.place) : all;
+}
+
+/** In the network of its node, a program listens there on its own ports, and they are open. */
+function portsOnNode(ports: readonly DeclaredPort[], place: Place): DeclaredPort[] {
+  const isChanged = ({ containerPort, hostPort = containerPort, reach }: DeclaredPort) =>
+    hostPort !== containerPort || reach === 'node';
+  if (ports.some(isChanged))
+    place.at('ports').note('with network_mode: host, only the ports of the program count');
+  const keyOf = ({ containerPort, protocol }: DeclaredPort) => `${containerPort}/${protocol}`;
+  const distinct = [...new Map(ports.map((port) => [keyOf(port), port])).values()];
+  return distinct.map(({ reach: _, ...port }) => ({ ...port, hostPort: port.containerPort }));
 }
 
 function isTcp({ protocol }: DeclaredPort): boolean {
@@ -76,6 +88,7 @@ function isTcp({ protocol }: DeclaredPort): boolean {
 
 /** The fields of a manifest, as the Compose file calls them. */
 const FIELDS: Readonly<Record<string, string>> = {
+  capabilities: 'cap_add',
   env: 'environment',
   health: 'healthcheck',
   mounts: 'volumes',

@@ -43,6 +43,37 @@ describe('fields', () => {
       { restart: { backoff: 5_000, resetAfter: 120_000 } },
     ],
     ['platform: linux/arm64', { placement: { architecture: ['arm64'] } }],
+    ['pull_policy: missing', { imagePullPolicy: 'if-missing' }],
+    ['pull_policy: always', { imagePullPolicy: 'always' }],
+    [
+      'devices: [/dev/a, "/dev/b:/dev/c", "/dev/d:r", { source: /dev/e, permissions: rw }]',
+      {
+        devices: [
+          { source: '/dev/a', readOnly: false },
+          { source: '/dev/b', target: '/dev/c', readOnly: false },
+          { source: '/dev/d', readOnly: true },
+          { source: '/dev/e', readOnly: false },
+        ],
+      },
+    ],
+    [
+      'cap_add: [cap_net_raw]\ncap_drop: [all]',
+      { capabilities: { add: ['NET_RAW'], drop: ['ALL'] } },
+    ],
+    ['tmpfs: /run', { tmpfs: [{ path: '/run' }] }],
+    [
+      'tmpfs: ["/a:noexec,size=1m"]\nvolumes: [{ type: tmpfs, target: /b, tmpfs: { size: 2048 } }]',
+      {
+        tmpfs: [
+          { path: '/a', size: 2 ** 20 },
+          { path: '/b', size: 2048 },
+        ],
+      },
+    ],
+    [
+      'network_mode: host\nexpose: [8123]',
+      { hostNetwork: true, ports: [expect.not.objectContaining({ reach: 'services' })] },
+    ],
     ['healthcheck: { disable: true }', { health: {} }],
     ['healthcheck: { test: [NONE] }', { health: {} }],
     [
@@ -92,6 +123,12 @@ describe('fields', () => {
     expect(problems).toEqual([]);
     expect(spec?.ports).toMatchObject(expected);
     expect(spec?.ports).toHaveLength(expected.length);
+  });
+
+  it('has only the ports of its program in the network of its node', () => {
+    const { notes, spec } = web('network_mode: host\nports: ["81:80", "82:80"]');
+    expect(spec).toMatchObject({ ports: [{ containerPort: 80, hostPort: 80 }] });
+    expect(notes).toEqual([expect.stringContaining('only the ports of the program count')]);
   });
 
   it('has files, folders of the node, and volumes', () => {
@@ -149,8 +186,11 @@ configs:
 
 describe('what cannot be honoured', () => {
   it.each([
-    ['privileged: true', '4 services.web.privileged: containers get no more rights than'],
-    ['network_mode: host', '4 services.web.network_mode: containers have a network of their own'],
+    ['privileged: true', '4 services.web.privileged: containers get more rights only by'],
+    ['network_mode: none', '4 services.web.network_mode: a container has a network of its own'],
+    ['pull_policy: often', '4 services.web.pull_policy: expected always, missing or never'],
+    ['tmpfs: /a:exec', '4 services.web.tmpfs: the option exec is not supported'],
+    ['devices: ["/dev/a:b"]', '4 services.web.devices[0]: expected SOURCE'],
     ['extends: { service: base }', 'apply the output of `docker compose config` instead'],
     ['profiles: [debug]', '4 services.web.profiles: there are no profiles'],
     ['comand: x', '4 services.web.comand: unknown field; did you mean command?'],

@@ -13,8 +13,9 @@ export interface OtherFields {
 
 const RESOLVE = 'apply the output of `docker compose config` instead, which contains all of it';
 const NO_SHARING = 'containers share nothing but volumes';
-const NO_RIGHTS = 'containers get no more rights than Docker gives by default';
-const NO_CONFINEMENT = 'containers have the rights that Docker gives by default, and no fewer';
+const NO_RIGHTS = 'containers get more rights only by cap_add and devices';
+const NO_CONFINEMENT = 'containers get fewer rights only by cap_drop and user';
+const NOT_RESERVED = 'cannot be reserved: name the paths in devices of the service';
 const NO_KERNEL_SETTINGS = 'containers have the default settings of the kernel';
 const OWN_DNS = 'containers have the name servers of their node';
 const OWN_NETWORK = 'containers have a network of their own';
@@ -37,13 +38,10 @@ export const SERVICE_FIELDS: OtherFields = {
     extends: RESOLVE,
     profiles: 'there are no profiles: move the service to a file of its own, or leave out profiles',
     privileged: NO_RIGHTS,
-    cap_add: NO_RIGHTS,
-    devices: NO_RIGHTS,
     device_cgroup_rules: NO_RIGHTS,
     gpus: NO_RIGHTS,
     group_add: NO_RIGHTS,
     use_api_socket: NO_RIGHTS,
-    cap_drop: NO_CONFINEMENT,
     read_only: NO_CONFINEMENT,
     security_opt: NO_CONFINEMENT,
     userns_mode: NO_CONFINEMENT,
@@ -55,7 +53,6 @@ export const SERVICE_FIELDS: OtherFields = {
     shm_size: NO_KERNEL_SETTINGS,
     cgroup: NO_KERNEL_SETTINGS,
     cgroup_parent: NO_KERNEL_SETTINGS,
-    network_mode: `${OWN_NETWORK}: publish ports instead`,
     mac_address: OWN_NETWORK,
     hostname: 'the host name of a container is its id',
     domainname: 'the host name of a container is its id',
@@ -68,7 +65,6 @@ export const SERVICE_FIELDS: OtherFields = {
     pid: NO_SHARING,
     uts: NO_SHARING,
     volumes_from: NO_SHARING,
-    tmpfs: ONLY_VOLUMES,
     storage_opt: ONLY_VOLUMES,
     blkio_config: LIMITS,
     cpu_count: LIMITS,
@@ -98,7 +94,6 @@ export const SERVICE_FIELDS: OtherFields = {
     oom_kill_disable: 'has no effect',
     oom_score_adj: 'has no effect',
     pids_limit: 'has no effect',
-    pull_policy: 'has no effect: a node pulls an image that it does not have',
     stdin_open: 'has no effect: a program that reads from a terminal ends at once',
     tty: 'has no effect: a program that reads from a terminal ends at once',
   },
@@ -115,7 +110,7 @@ export const DEPLOY_FIELDS: OtherFields = {
 };
 
 export const AMOUNT_FIELDS: OtherFields = {
-  refused: { devices: NO_RIGHTS, generic_resources: NO_RIGHTS },
+  refused: { devices: NOT_RESERVED, generic_resources: NOT_RESERVED },
   noted: { pids: 'has no effect' },
 };
 

@@ -54,9 +54,15 @@ const volumeSchema = z.strictObject({
   consistency: z.optional(z.string()),
   bind: z.optional(z.record(z.string(), z.unknown())),
   volume: z.optional(z.record(z.string(), z.unknown())),
-  tmpfs: z.optional(z.record(z.string(), z.unknown())),
+  tmpfs: z.optional(z.strictObject({ size: z.optional(scalar) })),
 });
 export type LongVolume = z.output<typeof volumeSchema>;
+
+const deviceSchema = z.strictObject({
+  source: z.string(),
+  target: z.optional(z.string()),
+  permissions: z.optional(z.string()),
+});
 
 const grantSchema = z.strictObject({
   source: z.string(),
@@ -106,6 +112,7 @@ export type DeploySection = z.output<typeof deploySchema>;
 
 export const composeServiceSchema = z.strictObject({
   image: z.string('is missing; expected the name of an image'),
+  pull_policy: z.optional(z.string()),
   entrypoint: z.optional(command),
   command: z.optional(command),
   working_dir: z.optional(z.string()),
@@ -118,6 +125,11 @@ export const composeServiceSchema = z.strictObject({
   ports: z._default(z.array(z.union([z.string(), z.number(), portSchema])), []),
   expose: z._default(list, []),
   volumes: z._default(z.array(z.union([z.string(), volumeSchema])), []),
+  tmpfs: z._default(command, []),
+  devices: z._default(z.array(z.union([z.string(), deviceSchema])), []),
+  cap_add: z._default(list, []),
+  cap_drop: z._default(list, []),
+  network_mode: z.optional(z.string()),
   secrets: grants,
   configs: grants,
   depends_on: z._default(

@@ -3,12 +3,14 @@ import { toName } from '../../core/base/ids.ts';
 import { escapeTemplates } from '../../core/model/templates.ts';
 import type { ComposeContext } from './compose.ts';
 import type { ContentsReader } from './contents.ts';
+import { hostAccessOf } from './host-access.ts';
 import type { Neighbour } from './neighbours.ts';
 import type { Place } from './place.ts';
 import type { ComposeService } from './schema.ts';
 import {
   commandOf,
   healthOf,
+  pullPolicyOf,
   replicasOf,
   resourcesOf,
   restartOf,
@@ -50,6 +52,8 @@ export function draftOf(
     ),
     files: storage.files,
     mounts: storage.mounts,
+    ...hostAccessOf(service, storage.tmpfs, place),
+    ...pullPolicyOf(service, place),
     ...(storage.volumes.length > 0 && { volumes: storage.volumes }),
     configs,
     secrets: contents.usesOf('secrets', service.secrets, place),

@@ -50,6 +50,16 @@ export function healthOf(check: HealthCheck | undefined, place: Place): object {
   };
 }
 
+export function pullPolicyOf({ pull_policy: policy }: ComposeService, place: Place): object {
+  const at = place.at('pull_policy');
+  if (policy === 'always' || policy === 'never') return { imagePullPolicy: policy };
+  if (policy === 'missing' || policy === 'if_not_present') return { imagePullPolicy: 'if-missing' };
+  if (/^(build|refresh|daily|weekly|every_.+)$/.test(policy ?? ''))
+    at.note('has no effect: only always, missing and never do');
+  else if (policy !== undefined) at.refuse('expected always, missing or never');
+  return {};
+}
+
 export function replicasOf({ deploy, scale }: ComposeService, place: Place): number | 'per-node' {
   const { mode = 'replicated', replicas } = deploy;
   if (mode === 'global') return 'per-node';

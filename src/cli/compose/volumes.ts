@@ -2,6 +2,7 @@
 import { isAbsolute, join, resolve } from 'node:path';
 import { toName } from '../../core/base/ids.ts';
 import { escapeTemplates } from '../../core/model/templates.ts';
+import { type MemoryFolder, memoryFolderOf } from './host-access.ts';
 import type { Place } from './place.ts';
 import type { ComposeService, LongVolume } from './schema.ts';
 import type { FileTexts } from './variables.ts';
@@ -14,6 +15,7 @@ export interface DeclaredStorage {
     readonly target: string;
     readonly readOnly: boolean;
   }[];
+  readonly tmpfs: MemoryFolder[];
   /** They belong to the service. */
   readonly volumes: { readonly name: string; readonly path: string }[];
 }
@@ -34,7 +36,7 @@ export function storageOf(
   place: Place,
   context: VolumeContext,
 ): DeclaredStorage {
-  const storage: DeclaredStorage = { files: [], mounts: [], volumes: [] };
+  const storage: DeclaredStorage = { files: [], mounts: [], tmpfs: [], volumes: [] };
   for (const [index, volume] of volumes.entries()) {
     const at = place.at(index);
     const long = longForm(volume);
@@ -44,7 +46,8 @@ export function storageOf(
     }
     const { read_only: readOnly, source, target, type } = long;
     const text = isSentAlong(long) ? context.files.get(long.source) : undefined;
-    if (type !== 'bind' && type !== 'volume') at.refuse(`the type ${type} is not supported`);
+    if (type === 'tmpfs') storage.tmpfs.push(memoryFolderOf(target, long.tmpfs?.size, at));
+    else if (type !== 'bind' && type !== 'volume') at.refuse(`the type ${type} is not supported`);
     else if (source === undefined) at.refuse(`has no source: use a volume, such as data:${target}`);
     else if (text !== undefined) storage.files.push({ path: target, text: escapeTemplates(text) });
     else if (type === 'bind')

@@ -247,7 +247,7 @@ describe('invalid manifests', () => {
       [
         'web.yaml:3:5: services.web.image: an image name has no spaces',
         'web.yaml:5:20: services.web.environment["1"]: an environment name has letters',
-        'web.yaml:6:5: services.web.privileged: containers get no more rights than',
+        'web.yaml:6:5: services.web.privileged: containers get more rights only by',
         'web.yaml:7:5: services.web.env_file: no.env does not exist',
       ],
     ],
