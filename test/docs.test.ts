@@ -14,6 +14,7 @@ const limitsSource = [
   'connection-limits',
   'config-limits',
   'container-limits',
+  'debug-limits',
   'etcd-limits',
   'formation-limits',
   'gossip-limits',

@@ -25,6 +25,7 @@ export function testRuntime(more: Partial<Runtime>): Runtime {
     closedPorts: async () => [],
     listeningProcess: async () => null,
     changeFiles: async () => undefined,
+    measure: async () => null,
     execute: () => Promise.reject(new Error('no command runs in this test')),
     stop: async () => undefined,
     remove: async () => undefined,

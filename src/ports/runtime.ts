@@ -35,7 +35,12 @@
  *       service has `isolation: none`. `admit` is called before the program starts.
  *  R15. The instance finds its volumes at their paths, and its user can write to them. `remove`
  *       leaves them as they are.
+ *  R16. With `streams`, a command reads its input to the end, and its standard error is separate.
+ *       In a terminal it has the given size and type, and Ctrl-C interrupts it.
+ *  R17. `measure` counts all processes of the instance, also those of its commands.
+ *  R18. `archives` reads and writes only files that the user of the instance may read and write.
  */
+import type { TerminalSize, TerminalSpec } from '../core/model/debug.ts';
 import type { Assignment, Endpoint } from '../core/model/messages.ts';
 import type { SecretContents } from '../core/model/secrets.ts';
 import type { PortSpec, RuntimeName } from '../core/model/service.ts';
@@ -144,13 +149,41 @@ export interface CommandRequest {
   readonly secrets?: InstanceSecrets | undefined;
   /** Ends the command. */
   readonly signal: AbortSignal;
+  /** undefined: the command has no input, and `output` contains its standard error. */
+  readonly streams?: CommandStreams | undefined;
+}
+
+/** Connects a command with a user. */
+export interface CommandStreams {
+  /** The runtime stops reading when the command takes no more. */
+  readonly input: AsyncIterable<Uint8Array>;
+  /** Gets the standard error. The command may have to wait until this resolves. */
+  readonly writeErrors: (bytes: Uint8Array) => Promise<void>;
+  /** A terminal merges the standard error into the output. */
+  readonly terminal?: TerminalSpec | undefined;
 }
 
 export interface RunningCommand {
-  /** Standard output and error, merged. The command may have to wait until it is read. */
+  /** The command may have to wait until it is read. */
   readonly output: AsyncIterable<Uint8Array>;
   /** Resolves when the command has ended and its output is closed. Never rejects. */
   readonly exit: Promise<RuntimeExit>;
+  /** Only a command in a terminal has it. */
+  readonly resize?: ((size: TerminalSize) => void) | undefined;
+}
+
+export interface InstanceUse {
+  /** The CPU time so far. Only the difference of two values has a meaning. */
+  readonly cpuMs: number;
+  readonly memoryBytes: number;
+}
+
+/** The files of an instance as tar archives. Relative paths begin at its working directory. */
+export interface InstanceArchives {
+  isFolder(path: string): Promise<boolean>;
+  /** The first entry is the file or folder itself. */
+  read(path: string): AsyncIterable<Uint8Array>;
+  write(folder: string, archive: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
 export interface RuntimeListener {
@@ -180,6 +213,10 @@ export interface Runtime {
   changeFiles(assignment: Assignment, secrets?: InstanceSecrets): Promise<void>;
   /** `assignment`: that of a running instance. Rejects if the command cannot be started. */
   execute(assignment: Assignment, request: CommandRequest): Promise<RunningCommand>;
+  /** Null if the instance does not run. */
+  measure(id: string): Promise<InstanceUse | null>;
+  /** For instances that may lack `sh` or `tar`. `signal` ends the copies. */
+  archives?(id: string, signal: AbortSignal): Promise<InstanceArchives>;
   stop(id: string, graceMs: number): Promise<void>;
   /** Ends the instance if it runs, and deletes its files, container and logs. */
   remove(id: string): Promise<void>;

@@ -354,6 +354,10 @@ export class SimulatedRuntime implements Runtime {
     return this.#host.remove(this, id);
   }
 
+  async measure(): Promise<null> {
+    return null;
+  }
+
   async *logs(): AsyncIterable<Uint8Array> {}
 
   async *readFile(): AsyncIterable<Uint8Array> {}

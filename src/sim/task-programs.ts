@@ -94,6 +94,7 @@ export class TaskPrograms {
       closedPorts: async () => [],
       listeningProcess: async () => null,
       changeFiles: async () => undefined,
+      measure: async () => null,
       execute: () => Promise.reject(new Error('a task has no health checks')),
       async *logs() {},
       async *readFile() {},

@@ -1,5 +1,5 @@
 /**
- * Tests of R1 to R15 of src/ports/runtime.ts for every adapter, with real programs.
+ * Tests of R1 to R17 of src/ports/runtime.ts for every adapter, with real programs.
  *
  * The port leaves a few things open; this suite fixes them for all adapters:
  *  - `exited` never comes before the `start` that it belongs to has resolved;
@@ -22,6 +22,7 @@ import { CodedError } from '../../src/core/model/errors.ts';
 import { serviceSpecSchema } from '../../src/core/model/service.ts';
 import type { Client } from '../../src/ports/network-rules.ts';
 import type { InstanceSecrets } from '../../src/ports/runtime.ts';
+import { debuggingCases } from './runtime-debugging.ts';
 import {
   answers,
   expectGapless,
@@ -393,6 +394,8 @@ export function runtimeConformance(
         code: 'not_found',
       });
     });
+
+    debuggingCases(() => ({ node, programs: fixture.programs }));
 
     it('R11: tells a process and its ports, also of an adopted instance', async () => {
       const { request } = await node.start('web-1', fixture.programs.serve());

@@ -21,7 +21,7 @@ const core = (...modules: readonly string[]): Rule => ({
  * one technology.
  */
 const adapter = (...packages: readonly string[]): Rule => ({
-  modules: ['core', 'ports', 'async'],
+  modules: ['core', 'ports', 'async', 'formats'],
   packages: ['zod/mini', ...packages],
   node: true,
 });
@@ -63,6 +63,7 @@ const rules: Readonly<Record<string, Rule>> = {
     node: false,
   },
   async: { modules: ['core/base', 'ports'], packages: [], node: false },
+  formats: { modules: ['core/base', 'core/model'], packages: ['ws'], node: true },
   'adapters/blob-store': adapter(),
   'adapters/cron': adapter('croner'),
   'adapters/dns': adapter('dns-packet'),
@@ -94,17 +95,25 @@ const rules: Readonly<Record<string, Rule>> = {
     node: true,
   },
   api: {
-    modules: ['core/base', 'core/formation', 'core/kinds', 'core/model', 'ports'],
+    modules: ['core/base', 'core/formation', 'core/kinds', 'core/model', 'ports', 'formats'],
     packages: ['zod/mini', 'fastify', '@fastify/swagger', 'fastify-type-provider-zod'],
     node: true,
   },
   cli: {
-    modules: ['core/base', 'core/formation', 'core/kinds', 'core/model', 'core/upgrade', 'api'],
-    packages: ['zod/mini', 'cli-table3', 'commander', 'diff', 'picocolors', 'yaml'],
+    modules: [
+      'core/base',
+      'core/formation',
+      'core/kinds',
+      'core/model',
+      'core/upgrade',
+      'api',
+      'formats',
+    ],
+    packages: ['zod/mini', 'cli-table3', 'commander', 'diff', 'picocolors', 'ws', 'yaml'],
     node: true,
   },
   server: {
-    modules: ['core', 'ports', 'async', 'adapters', 'drivers', 'api', 'cli'],
+    modules: ['core', 'ports', 'async', 'formats', 'adapters', 'drivers', 'api', 'cli'],
     packages: ['zod/mini', 'commander', 'prom-client', 'ws'],
     node: true,
   },

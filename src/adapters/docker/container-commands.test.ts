@@ -1,5 +1,4 @@
-import { IncomingMessage } from 'node:http';
-import { Socket } from 'node:net';
+import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
 import { systemClock } from '../system-clock/clock.ts';
 import { ContainerCommands } from './container-commands.ts';
@@ -8,13 +7,10 @@ test('an aborted command is killed, also if the engine reports its process late'
   const pids = [0, 0, process.pid];
   const killed: number[] = [];
   const engine = {
-    createExec: async () => 'exec-1',
-    startExec: async (_: string, signal: AbortSignal) => {
-      const response = new IncomingMessage(new Socket());
-      signal.addEventListener('abort', () => response.destroy());
-      return response;
-    },
-    inspectExec: async () => ({ Running: true, ExitCode: null, Pid: pids.shift() ?? 0 }),
+    create: async () => 'exec-1',
+    start: async () => new PassThrough(),
+    resize: async () => undefined,
+    inspect: async () => ({ Running: true, ExitCode: null, Pid: pids.shift() ?? 0 }),
   };
   const commands = new ContainerCommands(systemClock, engine, async (pid) => {
     killed.push(pid);

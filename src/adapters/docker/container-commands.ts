@@ -3,13 +3,14 @@
  * end such a command, so its processes are killed from outside. That takes an engine on this
  * machine, and the rights to kill them.
  */
-import type { IncomingMessage } from 'node:http';
+import { addAbortSignal, type Duplex, Readable } from 'node:stream';
 import { sleep } from '../../async/sleep.ts';
+import type { TerminalSize } from '../../core/model/debug.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { CommandRequest, RunningCommand, RuntimeExit } from '../../ports/runtime.ts';
 import { containerExit } from './container-exit.ts';
 import { isHere } from './container-ports.ts';
-import type { EngineApi } from './engine-api.ts';
+import type { EngineExecs } from './engine-execs.ts';
 import type { InspectedExec } from './engine-schemas.ts';
 import { LogFrames } from './log-frames.ts';
 
@@ -21,7 +22,7 @@ const EXIT_POLL_MS = 10;
 /** A command that was aborted before its start may never get a process. */
 const PID_ATTEMPTS = 200;
 
-type CommandEngine = Pick<EngineApi, 'createExec' | 'startExec' | 'inspectExec'>;
+type CommandEngine = Pick<EngineExecs, 'create' | 'start' | 'resize' | 'inspect'>;
 
 export class ContainerCommands {
   readonly #clock: Clock;
@@ -34,23 +35,36 @@ export class ContainerCommands {
     this.#endProcesses = endProcesses;
   }
 
-  async start(container: string, { command, signal }: CommandRequest): Promise<RunningCommand> {
-    const exec = await this.#engine.createExec(container, command, signal);
+  async start(container: string, request: CommandRequest): Promise<RunningCommand> {
+    const { signal, streams } = request;
+    const exec = await this.#engine.create(container, request);
     try {
-      const response = await this.#engine.startExec(exec, signal);
-      const isClosed = new Promise((resolve) => response.once('close', resolve));
+      const connection = addAbortSignal(signal, await this.#engine.start(exec, request));
+      const isClosed = new Promise((resolve) => connection.once('close', resolve));
       const exit = isClosed.then(() => this.#exitOf(container, exec, signal));
-      return { output: outputOf(response, signal), exit };
+      if (streams) passInput(streams.input, connection);
+      const resize = streams?.terminal && this.#resizer(exec, streams.terminal);
+      return { output: outputOf(connection, request), exit, resize };
     } catch (error) {
       await this.#end(container, exec).catch(() => undefined);
       throw error;
     }
   }
 
+  /** Sets the first size too, because engines before API 1.42 ignore it at the start. */
+  #resizer(exec: string, first: TerminalSize): (size: TerminalSize) => void {
+    let resizing = Promise.resolve();
+    const resize = (size: TerminalSize): void => {
+      resizing = resizing.then(() => this.#engine.resize(exec, size)).catch(() => undefined);
+    };
+    resize(first);
+    return resize;
+  }
+
   async #exitOf(container: string, exec: string, signal: AbortSignal): Promise<RuntimeExit> {
     try {
       while (!signal.aborted) {
-        const { Running, ExitCode } = await this.#engine.inspectExec(exec);
+        const { Running, ExitCode } = await this.#engine.inspect(exec);
         if (!Running && ExitCode !== null) return containerExit(ExitCode, false);
         await sleep(this.#clock, EXIT_POLL_MS, signal);
       }
@@ -62,11 +76,11 @@ export class ContainerCommands {
   }
 
   async #end(container: string, exec: string): Promise<void> {
-    let found = await this.#engine.inspectExec(exec);
+    let found = await this.#engine.inspect(exec);
     // The first output of a command may arrive before the engine reports its process.
     for (let attempt = 0; isStarting(found) && attempt < PID_ATTEMPTS; attempt += 1) {
       await sleep(this.#clock, EXIT_POLL_MS);
-      found = await this.#engine.inspectExec(exec);
+      found = await this.#engine.inspect(exec);
     }
     const { Running, Pid } = found;
     if (Running && isHere({ containerId: container, pid: Pid })) await this.#endProcesses(Pid);
@@ -77,14 +91,26 @@ function isStarting({ Running, ExitCode, Pid }: InspectedExec): boolean {
   return Pid === 0 && (Running || ExitCode === null);
 }
 
+/** No `pipeline`: an error of the input must not end the output. */
+function passInput(input: AsyncIterable<Uint8Array>, connection: Duplex): void {
+  const source = Readable.from(input, { objectMode: false });
+  source.on('error', () => connection.end()).pipe(connection);
+  connection.once('close', () => source.destroy());
+}
+
 async function* outputOf(
-  response: IncomingMessage,
-  signal: AbortSignal,
+  connection: Duplex,
+  { signal, streams }: CommandRequest,
 ): AsyncGenerator<Uint8Array> {
   const frames = new LogFrames();
   try {
-    for await (const chunk of response) yield* frames.payload(chunk);
+    for await (const chunk of connection)
+      for (const bytes of streams?.terminal ? [chunk] : frames.payload(chunk))
+        if (streams && frames.isStderr) await streams.writeErrors(bytes);
+        else yield bytes;
   } catch (error) {
-    if (!signal.aborted) throw error;
+    // The engine resets the connection of a command that has not read all of its input.
+    const isReset = ['ECONNRESET', 'EPIPE'].includes((error as NodeJS.ErrnoException).code ?? '');
+    if (!signal.aborted && !isReset) throw error;
   }
 }

@@ -7,6 +7,7 @@
  *      by an inspection after the event stream was interrupted. An engine that does not answer
  *      proves nothing.
  */
+import { CodedError } from '../../core/model/errors.ts';
 import type { Endpoint } from '../../core/model/messages.ts';
 import type { RuntimeExit } from '../../ports/runtime.ts';
 import {
@@ -60,6 +61,14 @@ export class ContainerInstances {
 
   get(id: string): ContainerInstance | undefined {
     return this.#instances.get(id);
+  }
+
+  /** Throws if the instance does not run. */
+  runningContainerOf(id: string): string {
+    const instance = this.get(id);
+    if (instance === undefined) throw new CodedError('not_found', `instance ${id}`);
+    if (instance.phase === 'running') return instance.containerId;
+    throw new CodedError('conflict', `instance ${id} is not running`);
   }
 
   delete(id: string): void {

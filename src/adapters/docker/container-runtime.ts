@@ -50,6 +50,7 @@ import { ContainerFiles } from './container-files.ts';
 import { type ContainerInstance, ContainerInstances, toSeconds } from './container-instances.ts';
 import { closedPortsOf, type ListeningPorts, listeningProcessOf } from './container-ports.ts';
 import { EngineApi, type EngineInfo } from './engine-api.ts';
+import { EngineExecs } from './engine-execs.ts';
 import { engineSocketPath } from './engine-socket.ts';
 import { EngineWatch } from './engine-watch.ts';
 import { InstanceQueue } from './instance-queue.ts';
@@ -99,7 +100,8 @@ export class ContainerRuntime implements Runtime {
     this.#unsupported = socket.ok ? null : socket.error;
     this.#engine = new EngineApi(socket.ok ? socket.value : '');
     this.#files = new ContainerFiles(this.#engine);
-    this.#commands = new ContainerCommands(this.#clock, this.#engine, components.endProcesses);
+    const execs = new EngineExecs(this.#engine.calls);
+    this.#commands = new ContainerCommands(this.#clock, execs, components.endProcesses);
     this.#instances = new ContainerInstances(
       {
         engine: this.#engine,
@@ -221,11 +223,18 @@ export class ContainerRuntime implements Runtime {
   }
 
   async execute({ id }: Assignment, request: CommandRequest): Promise<RunningCommand> {
-    const instance = this.#instances.get(id);
-    if (instance === undefined) throw new CodedError('not_found', `instance ${id}`);
-    if (instance.phase !== 'running')
-      throw new CodedError('conflict', `instance ${id} is not running`);
-    return await this.#commands.start(instance.containerId, request);
+    return await this.#commands.start(this.#instances.runningContainerOf(id), request);
+  }
+
+  async measure(id: string) {
+    const { measureContainer } = await import('./container-use.ts');
+    const { containerId = '', phase } = this.#instances.get(id) ?? {};
+    return phase === 'running' ? measureContainer(this.#engine.calls, containerId) : null;
+  }
+
+  async archives(id: string, signal: AbortSignal) {
+    const { openArchives } = await import('./container-archives.ts');
+    return openArchives(this.#engine.calls, this.#instances.runningContainerOf(id), signal);
   }
 
   async stop(id: string, graceMs: number): Promise<void> {

@@ -12,11 +12,13 @@ import { CodedError } from '../../core/model/errors.ts';
 import { startRefusal } from './container-exit.ts';
 import {
   type EngineCall,
+  type EngineCalls,
   EngineHttp,
   type EngineReply,
   found,
   jsonLines,
   parseReply,
+  readRefusal,
   refusalMessage,
   succeeded,
 } from './engine-http.ts';
@@ -26,9 +28,7 @@ import {
   containerSchema,
   createdSchema,
   eventSchema,
-  execSchema,
   type InspectedContainer,
-  type InspectedExec,
   infoSchema,
   type ListedContainer,
   networkSchema,
@@ -83,11 +83,12 @@ const LOG_ATTEMPTS = 20;
 const LINK_MODE = 2 ** 27;
 
 export class EngineApi {
-  readonly images = new EngineImages({
+  /** For the calls that have files of their own. */
+  readonly calls: EngineCalls = {
     call: (call) => this.#call(call),
     stream: (call) => this.#stream(call),
-    refusal: (response) => this.#http.refusal(response),
-  });
+  };
+  readonly images = new EngineImages(this.calls);
   readonly #http: EngineHttp;
   #version: Promise<EngineVersion> | null = null;
 
@@ -192,7 +193,7 @@ export class EngineApi {
   async getFile(container: string, path: string): Promise<IncomingMessage | null> {
     const archive = `/containers/${container}/archive`;
     const response = await this.#stream({ method: 'GET', path: archive, query: { path } });
-    if (response.statusCode !== 200) found(await this.#http.refusal(response));
+    if (response.statusCode !== 200) found(await readRefusal(response));
     else if (isLink(response)) response.destroy();
     else return response;
     return null;
@@ -255,38 +256,12 @@ export class EngineApi {
       signal: query.signal,
     });
     if (response.statusCode === 200) return payloadOf(response);
-    const reply = await this.#http.refusal(response);
+    const reply = await readRefusal(response);
     // 409: it is being removed.
     if (reply.status === 404 || reply.status === 409) return null;
     if (attempts > 1 && /not a valid container log line/.test(reply.text))
       return await this.containerLogs(container, query, attempts - 1);
     throw new CodedError('runtime_failed', refusalMessage(reply));
-  }
-
-  /** Prepares a command in a running container, and returns its id. */
-  async createExec(
-    container: string,
-    command: readonly string[],
-    signal: AbortSignal,
-  ): Promise<string> {
-    const body = { AttachStdout: true, AttachStderr: true, Cmd: command };
-    const path = `/containers/${container}/exec`;
-    const reply = await this.#call({ method: 'POST', path, body, signal });
-    return parseReply(createdSchema, succeeded(reply).text).Id;
-  }
-
-  /** Starts the command. Returns its stdout and stderr as frames, until both are closed. */
-  async startExec(exec: string, signal: AbortSignal): Promise<IncomingMessage> {
-    const body = { Detach: false, Tty: false };
-    const path = `/exec/${exec}/start`;
-    const response = await this.#stream({ method: 'POST', path, body, signal });
-    if (response.statusCode === 200) return response;
-    throw new CodedError('runtime_failed', refusalMessage(await this.#http.refusal(response)));
-  }
-
-  async inspectExec(exec: string): Promise<InspectedExec> {
-    const reply = await this.#call({ method: 'GET', path: `/exec/${exec}/json` });
-    return parseReply(execSchema, succeeded(reply).text);
   }
 
   /** Later events. The stream ends, with or without an error, when the engine goes away. */
@@ -299,7 +274,7 @@ export class EngineApi {
       query: { filters: JSON.stringify(filters) },
     });
     if (response.statusCode !== 200)
-      throw new CodedError('runtime_failed', refusalMessage(await this.#http.refusal(response)));
+      throw new CodedError('runtime_failed', refusalMessage(await readRefusal(response)));
     return { events: eventsOf(response), close: () => response.destroy() };
   }
 

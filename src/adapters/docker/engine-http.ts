@@ -12,7 +12,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import { refusalSchema } from './engine-schemas.ts';
 
 export interface EngineCall {
-  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
@@ -28,10 +28,13 @@ export interface EngineReply {
   readonly text: string;
 }
 
+/** Calls in the version of the API that the engine supports. */
+export type EngineCalls = Pick<EngineHttp, 'call' | 'stream'>;
+
 export class EngineHttp {
   readonly socketPath: string;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: limits.engineConnections });
-  readonly #streams = new Set<IncomingMessage>();
+  readonly #streams = new Set<Readable>();
 
   constructor(socketPath: string) {
     this.socketPath = socketPath;
@@ -49,18 +52,14 @@ export class EngineHttp {
 
   /**
    * Resolves when the headers have arrived, with any status. The response ends with an error when
-   * the engine goes away.
+   * the engine goes away. After an upgrade, the caller uses its socket.
    */
   async stream(call: EngineCall): Promise<IncomingMessage> {
     const response = await this.#send({ idleTimeoutMs: 0, ...call }, false);
-    this.#streams.add(response);
-    response.once('close', () => this.#streams.delete(response));
+    const stream = response.statusCode === 101 ? response.socket : response;
+    this.#streams.add(stream);
+    stream.once('close', () => this.#streams.delete(stream));
     return response;
-  }
-
-  /** Reads the rest of a stream that the engine has refused. */
-  async refusal(response: IncomingMessage): Promise<EngineReply> {
-    return { status: response.statusCode ?? 0, text: await readBounded(response) };
   }
 
   close(): void {
@@ -78,7 +77,7 @@ export class EngineHttp {
         return await this.#sendOnce(call, agent).catch((again: unknown) =>
           Promise.reject(this.#unanswered(again)),
         );
-      throw this.#unanswered(error);
+      throw error instanceof CodedError ? error : this.#unanswered(error);
     }
   }
 
@@ -96,6 +95,10 @@ export class EngineHttp {
         headers: { ...call.headers, ...headers, host: 'engine' },
       });
       sent.once('response', resolve);
+      sent.once('upgrade', (response, socket, head) => {
+        socket.on('error', () => socket.destroy()).unshift(head);
+        resolve(response);
+      });
       sent.once('timeout', () => sent.destroy(new Error('no answer in time')));
       sent.on('error', (error) =>
         reject(sent.reusedSocket && isReset(error) ? new StaleConnection(error.message) : error),
@@ -131,6 +134,11 @@ class StaleConnection extends Error {}
 
 function isReset(error: Error): boolean {
   return 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
+}
+
+/** Reads the rest of a stream that the engine has refused. */
+export async function readRefusal(response: IncomingMessage): Promise<EngineReply> {
+  return { status: response.statusCode ?? 0, text: await readBounded(response) };
 }
 
 async function readBounded(response: IncomingMessage): Promise<string> {

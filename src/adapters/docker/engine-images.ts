@@ -1,14 +1,14 @@
 /** The calls of the Docker Engine API for images. See engine-api.ts. */
-import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import type { ImageLogin } from '../../core/model/secrets.ts';
 import {
   type EngineCall,
-  type EngineReply,
+  type EngineCalls,
   found,
   jsonLines,
   parseReply,
+  readRefusal,
   refusalMessage,
   succeeded,
 } from './engine-http.ts';
@@ -20,12 +20,6 @@ import {
 } from './engine-schemas.ts';
 import { parseImageReference } from './image-reference.ts';
 
-export interface EngineRequests {
-  call(call: EngineCall): Promise<EngineReply>;
-  stream(call: EngineCall): Promise<IncomingMessage>;
-  refusal(response: IncomingMessage): Promise<EngineReply>;
-}
-
 export interface ImageTransfer {
   /** Called whenever the engine reports progress. */
   readonly onProgress: () => void;
@@ -34,9 +28,9 @@ export interface ImageTransfer {
 }
 
 export class EngineImages {
-  readonly #requests: EngineRequests;
+  readonly #requests: EngineCalls;
 
-  constructor(requests: EngineRequests) {
+  constructor(requests: EngineCalls) {
     this.#requests = requests;
   }
 
@@ -99,8 +93,7 @@ export class EngineImages {
     { onProgress, signal }: ImageTransfer,
   ): Promise<Result<readonly string[], string>> {
     const response = await this.#requests.stream({ ...call, method: 'POST', signal });
-    if (response.statusCode !== 200)
-      return refused(refusalMessage(await this.#requests.refusal(response)));
+    if (response.statusCode !== 200) return refused(refusalMessage(await readRefusal(response)));
     const texts: string[] = [];
     for await (const { error, stream } of jsonLines(progressLineSchema, response)) {
       if (error !== undefined) return refused(error);

@@ -58,7 +58,7 @@ export const containerSchema = z.looseObject({
 export type InspectedContainer = z.output<typeof containerSchema>;
 
 /** A header of GET /containers/{id}/archive */
-export const pathStatSchema = z.looseObject({ mode: z.int() });
+export const pathStatSchema = z.looseObject({ mode: z.int(), linkTarget: z._default(text, '') });
 
 /** GET /networks/{name} */
 export const networkSchema = z.looseObject({

@@ -1,16 +1,21 @@
 /**
  * Reads the output of a container without a terminal. The engine sends stdout and stderr as frames:
  * one byte for the stream, three zero bytes, the payload's length in four bytes (big endian), the
- * payload (Docker Engine API, "Attach to a container", stream format). Tendril merges both streams
- * in the order of arrival.
+ * payload (Docker Engine API, "Attach to a container", stream format).
  */
 const HEADER_BYTES = 8;
+const STDERR = 2;
 
 /** Buffers no more than a header, so a frame may have any length. */
 export class LogFrames {
   readonly #header = Buffer.alloc(HEADER_BYTES);
   #headerBytes = 0;
   #payloadLeft = 0;
+
+  /** Whether the last payload belongs to stderr. */
+  get isStderr(): boolean {
+    return this.#header[0] === STDERR;
+  }
 
   /** Returns the payload in `chunk`, which may begin and end anywhere in a frame. */
   *payload(chunk: Buffer): Generator<Uint8Array> {

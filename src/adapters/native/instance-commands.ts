@@ -1,10 +1,15 @@
 /** Runs commands in instances, beside their programs (R10 of ports/runtime.ts). */
 import type { ChildProcess } from 'node:child_process';
-import { PassThrough } from 'node:stream';
+import { PassThrough, pipeline, type Readable } from 'node:stream';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { CommandRequest, RunningCommand, RuntimeExit } from '../../ports/runtime.ts';
+import type {
+  CommandRequest,
+  CommandStreams,
+  RunningCommand,
+  RuntimeExit,
+} from '../../ports/runtime.ts';
 import { cgroupMembers, createInnerGroup, innerGroups, removeInnerGroup } from './cgroup.ts';
 import { instanceEnvironment } from './environment.ts';
 import { chainTo } from './exec-chain.ts';
@@ -33,8 +38,9 @@ export class InstanceCommands {
   async start(
     instance: NativeInstance | undefined,
     assignment: Assignment,
-    { command, secrets, signal }: CommandRequest,
+    request: CommandRequest,
   ): Promise<RunningCommand> {
+    const { command, secrets, signal, streams } = request;
     const { id, spec } = assignment;
     if (instance === undefined) throw new CodedError('not_found', `instance ${id}`);
     const runAs = await this.#isolation.runAs(id, spec, instance.folders);
@@ -42,9 +48,18 @@ export class InstanceCommands {
     const userSwitch =
       runAs.user && (await this.#isolation.entranceOf(runAs.user, false, hostsFile));
     const launch = findProgram(command, spec, runAs);
+    if (streams?.terminal) {
+      findProgram(['script'], spec, runAs);
+      const { startInTerminal } = await import('./terminal.ts');
+      const start = (inner: CommandRequest) => this.start(instance, assignment, inner);
+      return startInTerminal(start, request, streams, streams.terminal);
+    }
     const hostPorts = Object.fromEntries(instance.endpoints.map(({ name, port }) => [name, port]));
-    const request = { assignment, secrets, hostPorts };
-    const environment = instanceEnvironment(request, this.#nodeUid, runAs);
+    const environment = instanceEnvironment(
+      { assignment, secrets, hostPorts },
+      this.#nodeUid,
+      runAs,
+    );
     // No wait between this check and the start: a stop ends all processes that it finds.
     if (this.#isClosed) throw new CodedError('unavailable', 'the runtime is closed');
     const { run } = instance;
@@ -56,9 +71,10 @@ export class InstanceCommands {
     const child = execute(
       chainTo(launch, cgroups, environment, userSwitch),
       userSwitch ? ['pipe', 'pipe', userSwitch.namespace] : ['pipe', 'pipe'],
+      streams ? 'pipe' : 'ignore',
     );
     if (child.pid === undefined) throw await startFailure(child);
-    return this.#follow(child, { ...runOf(child, run), cgroup }, signal);
+    return this.#follow(child, { ...runOf(child, run), cgroup }, signal, streams);
   }
 
   /** Ends the commands that a crash of tendril has left. */
@@ -80,14 +96,21 @@ export class InstanceCommands {
     child: ChildProcess,
     tree: ProcessTree & ProcessScope,
     signal: AbortSignal,
+    streams: CommandStreams | undefined,
   ): RunningCommand {
     const output = new PassThrough();
-    for (const stream of [child.stdout, child.stderr]) stream?.pipe(output, { end: false });
+    const { stdin, stdout, stderr } = child;
+    stdout?.pipe(output, { end: false });
+    if (streams && stdin && stderr) {
+      pipeline(streams.input, stdin, () => undefined); // a command need not read its input
+      void passErrors(stderr, streams);
+    } else stderr?.pipe(output, { end: false });
     this.#running.add(tree);
     const exit = new Promise<RuntimeExit>((resolve) => {
       const ended = (exit: RuntimeExit): void => {
         signal.removeEventListener('abort', abort);
         this.#running.delete(tree);
+        stdout?.unpipe(output);
         output.end();
         resolve(exit);
       };
@@ -104,4 +127,8 @@ export class InstanceCommands {
     });
     return { output, exit };
   }
+}
+
+async function passErrors(stderr: Readable, { writeErrors }: CommandStreams): Promise<void> {
+  for await (const bytes of stderr) await writeErrors(bytes);
 }

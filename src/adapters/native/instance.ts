@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { limits } from '../../core/base/limits.ts';
 import type { Endpoint } from '../../core/model/messages.ts';
-import type { RuntimeExit } from '../../ports/runtime.ts';
+import type { FoundInstance, RuntimeExit } from '../../ports/runtime.ts';
 import type { InstanceFolders } from './launcher.ts';
 import { LogFile } from './log-file.ts';
 import { bootId } from './proc.ts';
@@ -26,6 +26,13 @@ export class NativeInstance {
     this.id = id;
     this.folders = { own, work: join(own, 'work') };
     this.log = new LogFile(own, limits.instanceLogBytes);
+  }
+
+  describe(): FoundInstance {
+    const { id, run, exitCode, endpoints, note } = this;
+    const found = { id, running: run !== null && run.exit === null, endpoints };
+    const exit = { exitCode: run?.exit ? run.exit.exitCode : exitCode };
+    return note === undefined ? { ...found, ...exit } : { ...found, ...exit, note };
   }
 
   recordStart(run: InstanceRun, endpoints: readonly Endpoint[]): void {

@@ -34,13 +34,14 @@ export interface InstanceRun extends ProcessScope {
 export function execute(
   { words: [shell, ...words], environment }: Chain,
   files: readonly (number | 'pipe')[],
+  input: 'ignore' | 'pipe' = 'ignore',
 ): ChildProcess {
   try {
     return spawn(shell, words, {
       cwd: '/',
       env: environment,
       detached: true,
-      stdio: ['ignore', ...files],
+      stdio: [input, ...files],
     });
   } catch (error) {
     if (ioErrorCode(error) === 'E2BIG')

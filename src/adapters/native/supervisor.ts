@@ -36,6 +36,7 @@ import type {
   StartRequest,
 } from '../../ports/runtime.ts';
 import { Cgroups } from './cgroup.ts';
+import { marks } from './environment.ts';
 import { leaderExit, missedExit } from './exit-file.ts';
 import { NativeInstance } from './instance.ts';
 import { InstanceCommands } from './instance-commands.ts';
@@ -162,11 +163,7 @@ export class NativeRuntime implements Runtime {
   }
 
   async list(): Promise<readonly FoundInstance[]> {
-    return [...this.#instances.values()].map(({ id, run, exitCode, endpoints, note }) => {
-      const found = { id, running: run !== null && run.exit === null, endpoints };
-      const exit = { exitCode: run?.exit ? run.exit.exitCode : exitCode };
-      return note === undefined ? { ...found, ...exit } : { ...found, ...exit, note };
-    });
+    return [...this.#instances.values()].map((instance) => instance.describe());
   }
 
   start(request: StartRequest): Promise<readonly Endpoint[]> {
@@ -213,6 +210,11 @@ export class NativeRuntime implements Runtime {
 
   execute(assignment: Assignment, request: CommandRequest): Promise<RunningCommand> {
     return this.#commands.start(this.#instances.get(assignment.id), assignment, request);
+  }
+
+  async measure(id: string) {
+    const { measureRun } = await import('./instance-use.ts');
+    return measureRun(this.#instances.get(id)?.run, marks(this.#init.nodeUid, this.name, id));
   }
 
   stop(id: string, graceMs: number): Promise<void> {

@@ -8,6 +8,7 @@ import { artifactLimits } from './artifact-limits.ts';
 import { configLimits } from './config-limits.ts';
 import { connectionLimits } from './connection-limits.ts';
 import { containerLimits } from './container-limits.ts';
+import { debugLimits } from './debug-limits.ts';
 import { etcdLimits } from './etcd-limits.ts';
 import { formationLimits } from './formation-limits.ts';
 import { gossipLimits } from './gossip-limits.ts';
@@ -376,6 +377,7 @@ export const limits = {
   childAnswerMs: 3_000,
   ...userLimits,
   ...gossipLimits,
+  ...debugLimits,
   /** Mistakes that an error lists. Protects the reader, and the size of the response. */
   errorDetails: 50,
 } as const;

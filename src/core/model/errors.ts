@@ -269,6 +269,16 @@ const table = {
     message: 'The node cannot run the command',
     hint: 'Check spec.command and spec.workingDir, and that the program is installed on the node.',
   },
+  instance_ended: {
+    status: 409,
+    message: 'The instance has ended',
+    hint: 'See why: tendril describe instance NAME.',
+  },
+  copy_failed: {
+    status: 422,
+    message: 'The copy failed',
+    hint: 'Check both paths. In the instance, cp has the permissions of its user: tendril exec NAME -- ls -l PATH.',
+  },
   image_not_found: {
     status: 422,
     message: 'The image does not exist',

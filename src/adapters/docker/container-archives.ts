@@ -1,0 +1,78 @@
+/**
+ * Copies files from and to a container through the engine (R18 of ports/runtime.ts). The engine
+ * acts as root. So for a container with another user, this file checks that user's permissions.
+ */
+import { posix } from 'node:path';
+import { Readable } from 'node:stream';
+import * as z from 'zod/mini';
+import { CodedError } from '../../core/model/errors.ts';
+import { readTar, writeTar } from '../../formats/tar.ts';
+import type { InstanceArchives } from '../../ports/runtime.ts';
+import { isHere } from './container-ports.ts';
+import { ContainerUser } from './container-user.ts';
+import { type EngineCalls, parseReply, readRefusal, succeeded } from './engine-http.ts';
+import { containerSchema, pathStatSchema } from './engine-schemas.ts';
+
+const configSchema = z.looseObject({
+  HostConfig: z.looseObject({ CapDrop: z.nullish(z.array(z.string())) }),
+  Config: z.looseObject({
+    User: z._default(z.string(), ''),
+    WorkingDir: z._default(z.string(), ''),
+  }),
+});
+/** `ModeDir` of Go's package io/fs. */
+const FOLDER_MODE = 2 ** 31;
+
+export async function openArchives(
+  engine: EngineCalls,
+  containerId: string,
+  signal: AbortSignal,
+): Promise<InstanceArchives> {
+  const inspection = { method: 'GET', path: `/containers/${containerId}/json` } as const;
+  const { text } = succeeded(await engine.call(inspection));
+  const { Config, HostConfig } = parseReply(configSchema, text);
+  const pid = parseReply(containerSchema, text).State.Pid;
+  // Without this capability, root has to respect permissions too.
+  const isLimited = HostConfig.CapDrop?.some((name) => /ALL|DAC_OVERRIDE/i.test(name));
+  const isRoot = /^(|root|0)(:|$)/.test(Config.User) && !isLimited;
+  const user = isRoot ? null : ContainerUser.of(isHere({ containerId, pid }) ? pid : null);
+  const archiveAt = (path: string) =>
+    ({ path: `/containers/${containerId}/archive`, query: { path }, signal }) as const;
+
+  /** Follows a link at the end of the path. Null: there is no such file. */
+  const find = async (
+    given: string,
+    follows = true,
+  ): Promise<{ path: string; isFolder: boolean } | null> => {
+    const path = posix.resolve('/', Config.WorkingDir, given);
+    const response = (await engine.stream({ method: 'HEAD', ...archiveAt(path) })).resume();
+    const header = response.headers['x-docker-container-path-stat'];
+    if (header === undefined) return null;
+    const stat = parseReply(pathStatSchema, Buffer.from(String(header), 'base64').toString());
+    if (follows && stat.linkTarget !== '') return find(stat.linkTarget, false);
+    return { path, isFolder: stat.mode >= FOLDER_MODE };
+  };
+  const locate = async (given: string): Promise<string> => {
+    const found = await find(given);
+    if (found === null) throw new CodedError('copy_failed', `${given} does not exist`);
+    return found.path;
+  };
+
+  return {
+    isFolder: async (path) => (await find(path))?.isFolder ?? false,
+    async *read(given) {
+      const path = await locate(given);
+      const response = await engine.stream({ method: 'GET', ...archiveAt(path) });
+      if (response.statusCode !== 200) succeeded(await readRefusal(response));
+      yield* user ? writeTar(user.readable(posix.dirname(path), readTar(response))) : response;
+    },
+    async write(given, archive) {
+      const folder = await locate(given);
+      const allowed = user ? writeTar(user.writable(folder, readTar(archive))) : archive;
+      const body = Readable.from(allowed, { objectMode: false });
+      const query = { path: folder, noOverwriteDirNonDir: 'true' };
+      const response = await engine.stream({ method: 'PUT', ...archiveAt(folder), query, body });
+      succeeded(await readRefusal(response));
+    },
+  };
+}

@@ -1,0 +1,30 @@
+/** Asks the engine what a container uses (R17 of ports/runtime.ts). */
+import * as z from 'zod/mini';
+import type { InstanceUse } from '../../ports/runtime.ts';
+import { type EngineCalls, parseReply, succeeded } from './engine-http.ts';
+
+const amount = z._default(z.number(), 0);
+
+/** GET /containers/{id}/stats. An ended container has no figures. */
+const statsSchema = z.looseObject({
+  cpu_stats: z.looseObject({ cpu_usage: z.looseObject({ total_usage: amount }) }),
+  memory_stats: z.looseObject({
+    usage: amount,
+    stats: z.nullish(z.looseObject({ total_inactive_file: amount, inactive_file: amount })),
+  }),
+});
+
+export async function measureContainer(
+  engine: EngineCalls,
+  container: string,
+): Promise<InstanceUse | null> {
+  const query = { stream: 'false', 'one-shot': 'true' };
+  const reply = await engine.call({ method: 'GET', path: `/containers/${container}/stats`, query });
+  if (reply.status === 404 || reply.status === 409 || reply.text === '') return null;
+  const { cpu_stats: cpu, memory_stats: memory } = parseReply(statsSchema, succeeded(reply).text);
+  if (cpu.cpu_usage.total_usage === 0) return null;
+  // As `docker stats`: without the cached files that the kernel can drop at once.
+  const cachedBytes = memory.stats?.total_inactive_file || memory.stats?.inactive_file || 0;
+  const memoryBytes = Math.max(0, memory.usage - cachedBytes);
+  return { cpuMs: cpu.cpu_usage.total_usage / 1e6, memoryBytes };
+}

@@ -1,0 +1,91 @@
+/**
+ * The permissions of a container's user that is not root, as in path_resolution(7). They are
+ * checked before the engine copies a file. A link on the way is refused, because it could lead
+ * anywhere.
+ */
+import { accessSync, lstatSync, readFileSync } from 'node:fs';
+import { posix } from 'node:path';
+import { CodedError } from '../../core/model/errors.ts';
+import { segmentsOf, type TarEntry, type TarHeader } from '../../formats/tar.ts';
+
+const [READ, WRITE, ENTER] = [4, 2, 1];
+
+type Permissions = Pick<TarHeader, 'mode' | 'uid' | 'gid'>;
+
+export class ContainerUser {
+  readonly #root: string;
+  readonly #uid: number;
+  /** The first one is the primary group. */
+  readonly #groups: readonly number[];
+
+  private constructor(pid: number) {
+    const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+    const numbersOf = (name: string) =>
+      (new RegExp(`^${name}:(.*)$`, 'm').exec(status)?.[1]?.match(/\d+/g) ?? []).map(Number);
+    this.#root = `/proc/${pid}/root`;
+    this.#uid = numbersOf('Uid')[0] ?? -1;
+    this.#groups = [...numbersOf('Gid'), ...numbersOf('Groups')];
+    accessSync(`${this.#root}/`);
+  }
+
+  /** `pid`: the first process of the container. Null: it is not on this machine. */
+  static of(pid: number | null): ContainerUser {
+    try {
+      if (pid !== null) return new ContainerUser(pid);
+    } catch {
+      // Tendril does not run as root.
+    }
+    throw new CodedError(
+      'copy_failed',
+      'the image lacks sh or tar, and this node cannot check the permissions of its user; add both to the image, or run tendril as root',
+    );
+  }
+
+  /** `entries`: an archive of something in `folder`. Rejects at the first forbidden entry. */
+  async *readable(folder: string, entries: AsyncIterable<TarEntry>): AsyncGenerator<TarEntry> {
+    this.#checkFolder(folder, ENTER);
+    for await (const entry of entries) {
+      const wanted = entry.kind === 'folder' ? READ | ENTER : READ;
+      this.#check(posix.join(folder, entry.path), entry, wanted);
+      yield entry;
+    }
+  }
+
+  /** Makes this user the owner of each entry. Rejects at the first forbidden entry. */
+  async *writable(folder: string, entries: AsyncIterable<TarEntry>): AsyncGenerator<TarEntry> {
+    const newFolders = new Set<string>();
+    for await (const entry of entries) {
+      const path = posix.resolve(folder, ...segmentsOf(entry.path));
+      const parent = posix.dirname(path);
+      if (entry.kind === 'hardlink' || entry.kind === 'other') throw denied(path);
+      if (entry.kind !== 'folder' && newFolders.has(path)) throw denied(path);
+      if (!newFolders.has(parent)) {
+        this.#checkFolder(parent, ENTER);
+        const present = lstatSync(this.#root + path, { throwIfNoEntry: false });
+        // An entry would give the folder another owner and mode.
+        if (entry.kind === 'folder' && present?.isDirectory()) continue;
+        this.#checkFolder(parent, WRITE | ENTER);
+        if (present && present.uid !== this.#uid) throw denied(path);
+      }
+      if (entry.kind === 'folder') newFolders.add(path);
+      yield { ...entry, mode: entry.mode & 0o777, uid: this.#uid, gid: this.#groups[0] ?? 0 };
+    }
+  }
+
+  #checkFolder(folder: string, wanted: number): void {
+    if (folder !== '/') this.#checkFolder(posix.dirname(folder), ENTER);
+    const found = lstatSync(this.#root + folder, { throwIfNoEntry: false });
+    if (!found?.isDirectory())
+      throw new CodedError('copy_failed', `${folder} is no folder; name a path without links`);
+    this.#check(folder, found, wanted);
+  }
+
+  #check(path: string, { mode, uid, gid }: Permissions, wanted: number): void {
+    const shift = uid === this.#uid ? 6 : this.#groups.includes(gid) ? 3 : 0;
+    if (((mode >> shift) & wanted) !== wanted) throw denied(path);
+  }
+}
+
+function denied(path: string): CodedError {
+  return new CodedError('copy_failed', `${path}: Permission denied`);
+}

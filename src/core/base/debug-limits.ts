@@ -1,0 +1,13 @@
+/** The limits of `exec`, `cp`, `port-forward` and `top`. They are part of `limits`. */
+export const debugLimits = {
+  /** One message of `exec`, `cp` or `port-forward`. Protects the memory of each level. */
+  debugFrameBytes: 256 * 1024,
+  /** Time between the heartbeats of such a session. Protects it from NAT routers that forget it. */
+  debugHeartbeatMs: 10_000,
+  /** Time without a heartbeat. Protects a node from commands whose client has vanished. */
+  debugSilenceMs: 30_000,
+  /** The extended header of a file in a tar archive. Protects the memory of the reader. */
+  tarHeaderBytes: 1024 * 1024,
+  /** Nodes that an orchestrator asks at once for `top`. Protects its other streams. */
+  topNodesAtOnce: 64,
+} as const;

@@ -1,0 +1,165 @@
+/** Tar archives: writes POSIX pax, and also reads the extensions of GNU tar. */
+import { limits } from '../core/base/limits.ts';
+import { CodedError } from '../core/model/errors.ts';
+import { ChunkReader } from './chunk-reader.ts';
+
+export interface TarHeader {
+  readonly path: string;
+  /** `other`: a device, a pipe, or a kind that this reader does not know. */
+  readonly kind: 'file' | 'folder' | 'symlink' | 'hardlink' | 'other';
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+  readonly bytes: number;
+  readonly modifiedMs: number;
+  /** Of a link. */
+  readonly target: string;
+}
+
+export interface TarEntry extends TarHeader {
+  /** Can be read until the next entry is requested. */
+  readonly content: AsyncIterable<Uint8Array> | readonly Uint8Array[];
+}
+
+const BLOCK = 512;
+const NAME_BYTES = 100;
+const TYPES = { file: '0', hardlink: '1', symlink: '2', folder: '5', other: '6' } as const;
+const KINDS: Readonly<Record<string, TarHeader['kind']>> = {
+  ...{ '': 'file', '0': 'file', '7': 'file' },
+  ...{ '1': 'hardlink', '2': 'symlink', '5': 'folder' },
+};
+
+export const TAR_END: Uint8Array = Buffer.alloc(2 * BLOCK);
+
+/** The parts of a path, without empty ones and `.`. */
+export function segmentsOf(path: string): readonly string[] {
+  return path.split('/').filter((segment) => segment !== '' && segment !== '.');
+}
+
+export async function* writeTar(entries: AsyncIterable<TarEntry>): AsyncGenerator<Uint8Array> {
+  for await (const entry of entries) {
+    yield formatHeader(entry);
+    yield* entry.content;
+    yield paddingOf(entry.bytes);
+  }
+  yield TAR_END;
+}
+
+/** A long name needs an extended header. */
+export function formatHeader(header: TarHeader): Buffer {
+  const records = Object.entries({ path: header.path, linkpath: header.target })
+    .filter(([, value]) => Buffer.byteLength(value) > NAME_BYTES)
+    .map(([key, value]) => paxRecord(key, value));
+  const own = formatBlock(header, TYPES[header.kind]);
+  if (records.length === 0) return own;
+  const pax = Buffer.from(records.join(''));
+  const first = formatBlock({ ...header, path: 'pax', target: '', bytes: pax.length }, 'x');
+  return Buffer.concat([first, pax, paddingOf(pax.length), own]);
+}
+
+export function paddingOf(bytes: number): Buffer {
+  return Buffer.alloc((BLOCK - (bytes % BLOCK)) % BLOCK);
+}
+
+/** Reads the source to its end. Rejects if the archive is damaged or incomplete. */
+export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<TarEntry> {
+  const reader = new ChunkReader(archive, 'the archive');
+  let extended: Partial<TarHeader> = {};
+  for (let block = await reader.take(BLOCK); block[0] !== 0; block = await reader.take(BLOCK)) {
+    const type = textIn(block, 156, 1);
+    const isExtension = /^[xgLK]$/.test(type);
+    const header = { ...parseBlock(block, type), ...(!isExtension && extended) };
+    if (!Number.isSafeInteger(header.bytes) || header.bytes < 0) throw damaged();
+    const end = reader.position + header.bytes + paddingOf(header.bytes).length;
+    if (!isExtension) {
+      extended = {};
+      yield { ...header, content: reader.pieces(header.bytes) };
+    } else if (header.bytes > limits.tarHeaderBytes) throw damaged();
+    else extended = { ...extended, ...parseExtension(type, await reader.take(header.bytes)) };
+    await reader.discard(end - reader.position);
+  }
+  await reader.discardRest();
+}
+
+function damaged(): CodedError {
+  return new CodedError('runtime_failed', 'the archive is damaged');
+}
+
+function formatBlock(header: TarHeader, type: string): Buffer {
+  const block = Buffer.alloc(BLOCK);
+  block.write(header.path, 0, NAME_BYTES);
+  writeNumber(block, 100, 8, header.mode);
+  writeNumber(block, 108, 8, header.uid);
+  writeNumber(block, 116, 8, header.gid);
+  writeNumber(block, 124, 12, header.bytes);
+  writeNumber(block, 136, 12, Math.max(0, Math.floor(header.modifiedMs / 1000)));
+  block.write(' '.repeat(8), 148); // the checksum is computed with blanks in its place
+  block.write(type, 156);
+  block.write(header.target, 157, NAME_BYTES);
+  block.write('ustar\x0000', 257);
+  const checksum = block.reduce((sum, byte) => sum + byte, 0);
+  block.write(`${checksum.toString(8).padStart(6, '0')}\0 `, 148);
+  return block;
+}
+
+function parseBlock(block: Buffer, type: string): TarHeader {
+  // GNU tar has other fields in the place of the prefix, and a blank after `ustar`.
+  const prefix = textIn(block, 257, 6) === 'ustar' ? textIn(block, 345, 155) : '';
+  return {
+    path: `${prefix && `${prefix}/`}${textIn(block, 0, NAME_BYTES)}`,
+    kind: KINDS[type] ?? 'other',
+    mode: numberIn(block, 100, 8),
+    uid: numberIn(block, 108, 8),
+    gid: numberIn(block, 116, 8),
+    bytes: numberIn(block, 124, 12),
+    modifiedMs: 1000 * numberIn(block, 136, 12),
+    target: textIn(block, 157, NAME_BYTES),
+  };
+}
+
+function parseExtension(type: string, content: Buffer): Partial<TarHeader> {
+  if (type === 'L') return { path: textIn(content, 0, content.length) };
+  if (type === 'K') return { target: textIn(content, 0, content.length) };
+  const found = new Map<string, string>();
+  for (let at = 0; type === 'x' && at < content.length; ) {
+    const length = Number.parseInt(content.toString('latin1', at, at + 20), 10);
+    const record = length > 0 ? content.toString('utf8', at, at + length) : '';
+    const [, key, value = ''] = /^\d+ ([^=]+)=(.*)\n$/s.exec(record) ?? [];
+    if (key === undefined) throw damaged();
+    found.set(key, value);
+    at += length;
+  }
+  const { path, linkpath, size, uid, gid } = Object.fromEntries(found);
+  return {
+    ...(path && { path }),
+    ...(linkpath && { target: linkpath }),
+    ...(size && { bytes: Number(size) }),
+    ...(uid && { uid: Number(uid) }),
+    ...(gid && { gid: Number(gid) }),
+  };
+}
+
+function textIn(block: Buffer, at: number, length: number): string {
+  return block.toString('utf8', at, at + length).split('\0', 1)[0] ?? '';
+}
+
+/** A number is octal. If it is too large for that, it is binary, and its first bit is set. */
+function numberIn(block: Buffer, at: number, length: number): number {
+  if ((block[at] ?? 0) & 0x80) return block.readUIntBE(at + length - 6, 6);
+  return Number.parseInt(textIn(block, at, length), 8) || 0;
+}
+
+function writeNumber(block: Buffer, at: number, length: number, value: number): void {
+  const octal = value.toString(8).padStart(length - 1, '0');
+  if (octal.length < length) block.write(octal, at);
+  else block.fill(0x80, at, at + 1).writeUIntBE(value, at + length - 6, 6);
+}
+
+/** `LENGTH KEY=VALUE\n`, where the length includes its own digits. */
+function paxRecord(key: string, value: string): string {
+  const rest = ` ${key}=${value}\n`;
+  let length = Buffer.byteLength(rest);
+  while (Buffer.byteLength(`${length}${rest}`) !== length)
+    length = Buffer.byteLength(`${length}${rest}`);
+  return `${length}${rest}`;
+}
