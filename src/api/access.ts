@@ -62,7 +62,7 @@ export function checkParentAccess(
   return checkRole(header === undefined || header === 'admin' ? 'admin' : 'viewer', access);
 }
 
-function checkRole(role: TokenRole, access: Access): UserRole {
+export function checkRole(role: TokenRole, access: Access): UserRole {
   if (role === 'admin' || (role === 'viewer' && access === 'viewer')) return role;
   throw new CodedError('forbidden', `the role is ${role}, required is ${access}`);
 }

@@ -20,6 +20,7 @@ import type { ZodTypeProvider } from 'fastify-type-provider-zod';
 import { FairQueue } from '../core/base/fair-queue.ts';
 import { limits as defaultLimits } from '../core/base/limits.ts';
 import { TUNNEL_PATH } from '../core/model/connections.ts';
+import { DEBUG_PATH } from '../core/model/debug.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { REPLICAS_HEADER } from '../core/model/leadership.ts';
 import { checkAccess, checkParentAccess, isBeforeToken, ROLE_HEADER } from './access.ts';
@@ -31,6 +32,7 @@ import { applyRoutes } from './routes/apply.ts';
 import { blobRoutes, PIECE_TYPE } from './routes/blobs.ts';
 import { childRoutes } from './routes/children.ts';
 import { clusterApiRoutes } from './routes/cluster-api.ts';
+import { debugRoutes } from './routes/debug.ts';
 import { decisionRoutes } from './routes/decisions.ts';
 import { directoryRoutes, resolveRoute } from './routes/directories.ts';
 import { formationRoutes } from './routes/formations.ts';
@@ -48,10 +50,12 @@ import { runRoutes } from './routes/runs.ts';
 import { serviceRoutes } from './routes/services.ts';
 import { systemRoutes } from './routes/system.ts';
 import { tokenRoutes } from './routes/tokens.ts';
+import { topRoute } from './routes/top.ts';
 import { upgradeRoutes } from './routes/upgrades.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 import { watchRoutes } from './routes/watching.ts';
 import { OpenStreams } from './streams.ts';
+import { asRequest } from './web-sockets.ts';
 
 export interface ApiServer {
   /** For the TLS port. */
@@ -105,8 +109,10 @@ export async function createApi(
   });
 
   addRoutes(app, context);
-  app.server.on('upgrade', ({ url }, socket, head) => {
+  app.server.on('upgrade', (request, socket, head) => {
+    const { url = '' } = request;
     if (url === TUNNEL_PATH && context.serveTunnel) context.serveTunnel(socket, head);
+    else if (DEBUG_PATH.test(url)) asRequest(context.gate ?? handler)(request, socket, head);
     else socket.destroy();
   });
   await app.register((routes, _options, done) => {
@@ -151,6 +157,8 @@ function addRoutes(routes: Api, context: RouteContext): void {
   resolveRoute(routes, context);
   applyRoutes(routes, context);
   instanceRoutes(routes, context);
+  debugRoutes(routes, context);
+  topRoute(routes, context);
   runRoutes(routes, context);
   objectRoutes(routes, context);
   childRoutes(routes, context);

@@ -40,6 +40,10 @@ export async function callChild(dial: DialChild, call: ChildCall): Promise<Incom
       createConnection: () => connection,
     });
     outgoing.once('response', resolve);
+    outgoing.once('upgrade', (answer, socket, head) => {
+      if (head.length > 0) socket.unshift(head);
+      resolve(answer);
+    });
     outgoing.once('error', (error) => {
       connection.destroy();
       reject(

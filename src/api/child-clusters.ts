@@ -82,12 +82,12 @@ export async function listsBelow<L extends { readonly unanswered: Unanswered }>(
 }
 
 /** Resolves to the reason if there is no answer. */
-async function listOf<L>(
+export async function listOf<L>(
   context: RouteContext,
-  cluster: ChildView,
+  child: ChildView,
   { path, query, schema, signal, withinMs }: ListRequest<L>,
 ): Promise<L | string> {
-  if (!isConnected(cluster)) return `it is ${cluster.state}`;
+  if (!isConnected(child)) return `it is ${child.state}`;
   const parameters = new URLSearchParams({
     ...query,
     recursive: 'true',
@@ -95,7 +95,7 @@ async function listOf<L>(
   });
   try {
     const { status, body } = await callCluster(context, {
-      child: cluster.name,
+      child: child.name,
       method: 'GET',
       path: `${path}?${parameters}`,
       headers: { [TOLERANT_HEADER]: 'true' },

@@ -12,6 +12,7 @@ import type {
 import type { ZodTypeProvider } from 'fastify-type-provider-zod';
 import type { limits } from '../core/base/limits.ts';
 import type { BlobReference } from '../core/model/artifact.ts';
+import type { DebugOrder } from '../core/model/debug.ts';
 import type { ErrorCode } from '../core/model/errors.ts';
 import type { Formation, FormationProblem, FoundRequest } from '../core/model/formation.ts';
 import type {
@@ -155,6 +156,8 @@ export interface ApiComponents {
   readonly replicaUrls?: (() => readonly string[]) | undefined;
   /** The answer of an instance to Prometheus. Rejects with a CodedError. */
   readonly readInstanceMetrics?: (id: string, signal: AbortSignal) => Promise<IncomingMessage>;
+  /** Takes over the socket of the request for a debug session. Rejects with a CodedError. */
+  readonly serveDebug?: (request: IncomingMessage, order: DebugOrder) => Promise<void>;
   /** Handles the requests of the parent before `handler`, as the TLS port does with others. */
   readonly gate?: RequestListener;
   /** The parent wants to connect services. */

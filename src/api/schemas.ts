@@ -59,14 +59,14 @@ export function list<T extends z.core.$ZodType>(item: T) {
 }
 
 /** A whole number in a query string. */
-function integerText(max: number) {
+export function integerText(max: number) {
   const text = z.string().check(z.regex(/^\d{1,15}$/, 'expected a whole number'));
   // The OpenAPI document shows a number.
   z.globalRegistry.add(text, { type: 'integer', minimum: 0, maximum: max, pattern: undefined });
   return z.pipe(text, z.pipe(z.transform(Number), z.number().check(z.maximum(max))));
 }
 
-const flag = z.pipe(
+export const flag = z.pipe(
   z.enum(['true', 'false']),
   z.transform((text) => text === 'true'),
 );

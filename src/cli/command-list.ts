@@ -107,6 +107,30 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/events.ts'),
   },
   {
+    name: 'top',
+    group: 'Inspect:',
+    summary: 'show the CPU and memory that instances or nodes use',
+    load: () => import('./commands/top.ts'),
+  },
+  {
+    name: 'exec',
+    group: 'Inspect:',
+    summary: 'run a command in an instance',
+    load: () => import('./commands/exec.ts'),
+  },
+  {
+    name: 'cp',
+    group: 'Inspect:',
+    summary: 'copy files from or to an instance',
+    load: () => import('./commands/cp.ts'),
+  },
+  {
+    name: 'port-forward',
+    group: 'Inspect:',
+    summary: 'forward a local port to a service',
+    load: () => import('./commands/port-forward.ts'),
+  },
+  {
     name: 'decisions',
     group: 'Inspect:',
     summary: 'show and verify placement decisions',

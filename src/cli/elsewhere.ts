@@ -8,8 +8,6 @@ const INSTANCES = 'tendril get instances';
 const NODES = 'tendril get nodes';
 const CONTEXTS = 'tendril context list';
 const GO_BACK = 'tendril rollback SERVICE; the versions: tendril history SERVICE';
-const NOT_INSIDE =
-  'Tendril cannot run a command in an instance; to see its output: tendril logs NAME';
 const JOIN =
   'tendril up --join https://HOST:7443 --token-file FILE; create the token with tendril token create';
 
@@ -26,15 +24,13 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   nodes: NODES,
   members: NODES,
   clusters: 'tendril get clusters',
-  top: 'tendril get nodes -o wide',
-  stats: 'tendril get nodes -o wide',
+  stats: 'tendril top',
   info: 'tendril status',
   inspect: 'tendril describe KIND NAME, or tendril get KIND NAME -o json',
   show: 'tendril describe KIND NAME',
   log: 'tendril logs NAME',
   explain: 'docs/services.md explains all fields of a service',
   port: 'tendril get instances shows the address of each instance',
-  'port-forward': 'tendril get instances shows the address of each instance',
   // declare
   start: `${APPLY}; for a node: tendril up`,
   create: APPLY,
@@ -60,9 +56,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   revert: GO_BACK,
   undo: GO_BACK,
   // reach into
-  exec: NOT_INSIDE,
+  ssh: 'tendril exec NAME -it -- sh',
   attach: 'tendril logs NAME -f',
-  cp: 'Tendril cannot copy files into an instance; use spec.files or a config (docs/services.md)',
   // machines
   cordon: 'tendril node cordon NAME',
   uncordon: 'tendril node uncordon NAME',

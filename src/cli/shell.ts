@@ -6,7 +6,11 @@ import type { Readable, Writable } from 'node:stream';
 import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
 
 /** A stream that may be a terminal. */
-export type Output = Writable & { readonly isTTY?: boolean; readonly columns?: number };
+export type Output = Writable & {
+  readonly isTTY?: boolean;
+  readonly columns?: number;
+  readonly rows?: number;
+};
 
 /** The decision records in a data directory. */
 export interface StoredDecisions {
@@ -22,7 +26,8 @@ export interface IsolationFinding {
 }
 
 export interface Shell {
-  readonly stdin: Readable;
+  /** Only a terminal has a raw mode. */
+  readonly stdin: Readable & { setRawMode?(isRaw: boolean): unknown };
   readonly stdout: Output;
   readonly stderr: Output;
   readonly env: Readonly<Record<string, string | undefined>>;

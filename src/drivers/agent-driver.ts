@@ -36,7 +36,7 @@ import type { VolumeFolders } from '../ports/volume-folders.ts';
 import { ArtifactLoader, type OpenArtifacts } from './artifact-loader.ts';
 import { AssignmentsFile } from './assignments-file.ts';
 import { closeAll } from './close-all.ts';
-import { assignmentCompleter } from './complete-assignment.ts';
+import { assignmentCompleter, type CompleteAssignment } from './complete-assignment.ts';
 import { HealthChecker } from './health-checker.ts';
 import { InstanceNetworks } from './instance-networks.ts';
 import { InstanceRunner } from './instance-runner.ts';
@@ -90,6 +90,7 @@ const WAKE_MAX_MS = 60_000;
 
 export class AgentDriver {
   readonly core: Agent;
+  readonly complete: CompleteAssignment;
   readonly #components: AgentDriverComponents;
   readonly #init: AgentInit;
   readonly #runtimes: NodeRuntimes;
@@ -155,17 +156,17 @@ export class AgentDriver {
     const complete = assignmentCompleter(this.#labels, this.#secrets, (id) =>
       this.#networks.variablesOf(id),
     );
-    const artifacts = new ArtifactLoader(components.openArtifacts, {
+    this.complete = complete;
+    this.artifacts = new ArtifactLoader(components.openArtifacts, {
       assignments: () => [...this.core.assignments, ...this.tasks.assignments],
       outputs: () => this.tasks.outputs,
     });
-    this.artifacts = artifacts;
-    this.#objects = new ObjectSockets(components.objects, artifacts);
+    this.#objects = new ObjectSockets(components.objects, this.artifacts);
     this.#runner = new InstanceRunner({
       networks: this.#networks,
       objects: this.#objects,
       volumes: components.volumes,
-      artifacts,
+      artifacts: this.artifacts,
       clock,
       logger,
       hostPorts,
@@ -182,7 +183,7 @@ export class AgentDriver {
     this.#usage = new UsageMeter({ ...components, runtimes: this.#runtimes });
     this.tasks = new TaskLoader(components.tasks, {
       node: this.#labels,
-      artifacts,
+      artifacts: this.artifacts,
       free: () => this.core.freeForTasks,
       changed: (room, reports) => this.#handle({ type: 'tasksChanged', room, reports }),
       failed: this.#failed,

@@ -12,6 +12,7 @@ import type {
   ConnectedInstances,
   NodeConnections,
   NodeConnectionsComponents,
+  ServeDebug,
 } from './node-connections.ts';
 
 /** Called for the first connection. */
@@ -63,8 +64,8 @@ export class AgentConnections {
   }
 
   /** Serves the orchestrator, over a connection that this node has dialled. */
-  async serve(socket: Duplex, head: Buffer): Promise<void> {
-    (await this.#opened()).serveOrchestrator(socket, head);
+  async serve(socket: Duplex, head: Buffer, serveDebug: ServeDebug): Promise<void> {
+    (await this.#opened()).serveOrchestrator(socket, head, serveDebug);
   }
 
   async views(): Promise<readonly ConnectionView[]> {

@@ -29,6 +29,7 @@ import type { BlobReference } from '../core/model/artifact.ts';
 import type { ConnectionView } from '../core/model/connections.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { type Labels, withChanges } from '../core/model/labels.ts';
+import type { NodeTop } from '../core/model/top.ts';
 import { AgentDriver } from '../drivers/agent-driver.ts';
 import type { OpenArtifacts } from '../drivers/artifact-loader.ts';
 import { HostCertificates } from '../drivers/host-certificates.ts';
@@ -62,6 +63,7 @@ export interface RunningAgent {
   removeVolume(owner: string, name: string): Promise<void>;
   serveTunnel(socket: Duplex, head: Buffer): Promise<void>;
   connections(): Promise<readonly ConnectionView[]>;
+  top(): Promise<NodeTop>;
   stop(): Promise<void>;
 }
 
@@ -131,6 +133,8 @@ export async function startAgent(
     await driver.close().catch(() => undefined);
     throw error;
   }
+  const debug = async () =>
+    new (await import('./node-debugger.ts')).NodeDebugger({ clock, driver, logger });
   return {
     runtimes: detections,
     readLogs: (id, query) => {
@@ -145,7 +149,9 @@ export async function startAgent(
     readBlob: (blob, from) => driver.artifacts.read(blob, from),
     fetchBlob: (blob) => driver.artifacts.fetch(blob),
     removeVolume: (owner, name) => driver.removeVolume(owner, name),
-    serveTunnel: (socket, head) => connections.serve(socket, head),
+    serveTunnel: (socket, head) =>
+      connections.serve(socket, head, (request) => void debug().then((one) => one.serve(request))),
+    top: async () => (await debug()).top(),
     connections: () => connections.views(),
     stop: async () => {
       cleaner.close();
@@ -329,6 +335,7 @@ export function serveStreams(
     readBlob: async (blob, from) => agent().readBlob(blob, from),
     removeVolume: async (owner, name) => agent().removeVolume(owner, name),
     upgrade: upgrade && (async (order) => upgrade(order, agent())),
+    readTop: async () => agent().top(),
     readConnections: async () => agent().connections(),
     serveTunnel: (socket, head) => {
       const present = running();

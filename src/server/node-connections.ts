@@ -25,6 +25,7 @@ import {
   type TargetPort,
   TICKET,
 } from '../core/model/connections.ts';
+import { DEBUG_HEADER } from '../core/model/debug.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { Endpoint } from '../core/model/messages.ts';
 import type { HostCertificate } from '../core/model/secrets.ts';
@@ -41,6 +42,8 @@ export interface ConnectedInstances {
   /** With which this node ends TLS for users of the host. Null: the program does. */
   certificateFor(instance: string, host: string): HostCertificate | null;
 }
+
+export type ServeDebug = (request: StreamRequest) => void;
 
 export interface NodeConnectionsComponents {
   readonly clock: Clock;
@@ -102,8 +105,11 @@ export class NodeConnections {
   }
 
   /** Serves the orchestrator, over a connection that this node has dialled. */
-  serveOrchestrator(socket: Duplex, head: Buffer): void {
-    acceptTunnel(socket, head, (request) => this.#acceptSession(request));
+  serveOrchestrator(socket: Duplex, head: Buffer, serveDebug?: ServeDebug): void {
+    acceptTunnel(socket, head, (request) => {
+      if (serveDebug && DEBUG_HEADER in request.headers) serveDebug(request);
+      else this.#acceptSession(request);
+    });
   }
 
   /** Serves another node, at the peer port. */

@@ -16,6 +16,7 @@ import { closeAll } from '../drivers/close-all.ts';
 import type { OrchestratorBackend } from '../drivers/orchestrator-backend.ts';
 import type { Logger } from '../ports/logger.ts';
 import { type ApiBackendComponents, createBackend } from './api-backend.ts';
+import type { DebugRelay } from './debug-relay.ts';
 import { readInstanceMetrics } from './instance-metrics.ts';
 import {
   createChildJoinService,
@@ -53,6 +54,7 @@ export class OrchestratorApi implements Subsystem {
   readonly #backend: OrchestratorBackend;
   readonly #forwarding: LeaderForwarding;
   #api: ApiServer | null = null;
+  #debug: Promise<DebugRelay> | null = null;
   #router: RequestRouter | null = null;
 
   constructor(components: OrchestratorApiComponents, init: OrchestratorApiInit) {
@@ -74,7 +76,11 @@ export class OrchestratorApi implements Subsystem {
       replicas: createReplicaJoinService(this.#components, this.#init),
       blobs: artifacts,
       upgrades: this.#components.upgrades,
-      serveTunnel: (socket, head) => this.#components.relay.serveParent(socket, head),
+      serveTunnel: (socket, head) =>
+        this.#components.relay.serveParent(socket, head, (request) => {
+          void this.#debugRelay().then((relay) => relay.serveParent(request));
+        }),
+      serveDebug: async (...session) => (await this.#debugRelay()).serveUser(...session),
       replicaUrls: () => core.orchestrators(),
       readInstanceMetrics: (id, signal) => readInstanceMetrics(this.#components, id, signal),
       gate: (request, response) => this.handle(request, response),
@@ -130,6 +136,14 @@ export class OrchestratorApi implements Subsystem {
       () => this.#api?.close(),
       () => this.#forwarding.reset(),
     ]);
+  }
+
+  /** Most orchestrators never have a debug session. */
+  #debugRelay(): Promise<DebugRelay> {
+    this.#debug ??= import('./debug-relay.ts').then(
+      ({ DebugRelay }) => new DebugRelay(this.#components),
+    );
+    return this.#debug;
   }
 
   async #serveParent(api: ApiServer, stream: string): Promise<void> {

@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { SecureServer } from '../adapters/tls/secure-server.ts';
+import { asRequest } from '../api/web-sockets.ts';
 import { parseListen, portUrl } from './listen.ts';
 import type { OrchestratorApi } from './orchestrator-api.ts';
 import type { Profile } from './profile.ts';
@@ -37,6 +38,7 @@ export class OrchestratorListener implements Subsystem {
       ...parseListen(profile.listen),
       identity: identity.replica,
       request: (request, response) => this.#handle(request, response),
+      debugUpgrade: asRequest((request, response) => this.#handle(request, response)),
       turnedAway: (reason, address) => rejections.add(reason, address),
     });
     serveUpgrades(this.server, components, profile.leadership ?? 'standing');

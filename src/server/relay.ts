@@ -24,6 +24,7 @@ import {
   type ServiceTarget,
   TARGET,
 } from '../core/model/connections.ts';
+import { DEBUG_HEADER } from '../core/model/debug.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import type { InstanceRecord } from '../core/orchestrator/records.ts';
@@ -132,10 +133,16 @@ export class Relay implements Subsystem {
     return this.#connectTo(instance, key);
   }
 
-  serveParent(socket: Duplex, head: Buffer): void {
-    const end = acceptTunnel(socket, head, (request) =>
-      this.#answer(request, () => this.#fromParent(request)),
-    );
+  /** For a debug session. Rejects with a `CodedError`. */
+  async openStream(child: string, headers: Record<string, string>): Promise<OpenedStream> {
+    return (await this.#tunnelTo(child).get()).open(headers);
+  }
+
+  serveParent(socket: Duplex, head: Buffer, serveDebug: (request: StreamRequest) => void): void {
+    const end = acceptTunnel(socket, head, (request) => {
+      if (DEBUG_HEADER in request.headers) serveDebug(request);
+      else this.#answer(request, () => this.#fromParent(request));
+    });
     this.#noteServed(socket, end);
   }
 

@@ -167,7 +167,7 @@ export function memoryUseIn(meminfo: string): number {
   return Number.isFinite(use) ? Math.min(1, Math.max(0, use)) : 0;
 }
 
-function readMemoryUse(): number {
+export function readMemoryUse(): number {
   try {
     return memoryUseIn(readFileSync('/proc/meminfo', 'utf8'));
   } catch {
@@ -186,7 +186,7 @@ function readDiskUse(directory: string): number {
   }
 }
 
-function readCpuTimes(): CpuTimes {
+export function readCpuTimes(): CpuTimes {
   try {
     return parseCpuTimes(readFileSync('/proc/stat', 'utf8'));
   } catch {

@@ -11,6 +11,7 @@ import {
   TUNNEL_PATH,
 } from '../../core/model/connections.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import type { NodeTop } from '../../core/model/top.ts';
 import { VOLUME_PATTERN } from '../../core/model/volume.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import { sendBytes, sendError } from './http-answers.ts';
@@ -18,6 +19,8 @@ import { sendBytes, sendError } from './http-answers.ts';
 const LOGS_PATH = /^\/v1\/instances\/([a-z0-9][a-z0-9.-]{0,126})\/logs$/;
 const TAIL_LINES_MAX = 1_000_000;
 
+/** As in core/model/top.ts, whose schemas an idle worker does not load. */
+const TOP_PATH = '/v1/top';
 const VOLUME_PATH = /^\/v1\/volumes\/(.+)$/;
 const UPGRADE_PATH = '/v1/upgrade';
 const BLOB_PATH = /^\/v1\/blobs\/([0-9a-f]{64})$/;
@@ -34,6 +37,8 @@ export interface NodeContentsReader {
   readConnections(): Promise<readonly ConnectionView[]>;
   /** Takes an order of an upgrade. Undefined in a replica, which takes them at its API. */
   readonly upgrade?: ((order: IncomingMessage) => Promise<unknown>) | undefined;
+  /** Measures the use of CPU and memory. */
+  readTop(): Promise<NodeTop>;
   /** For connections with the instances of this node. */
   serveTunnel(socket: Duplex, head: Buffer): void;
 }
@@ -102,9 +107,10 @@ async function answer(
     await sendBytes(response, 'application/octet-stream', await reader.readBlob(blob, from));
     return;
   }
-  if (url.pathname === CONNECTIONS_PATH) {
+  if (url.pathname === CONNECTIONS_PATH || url.pathname === TOP_PATH) {
+    const view = await (url.pathname === TOP_PATH ? reader.readTop() : reader.readConnections());
     response.writeHead(200, { 'content-type': 'application/json' });
-    response.end(JSON.stringify(await reader.readConnections()));
+    response.end(JSON.stringify(view));
     return;
   }
   if (id === undefined) throw new CodedError('not_found', url.pathname);

@@ -8,6 +8,7 @@ import { Agent, request as httpsRequest } from 'node:https';
 import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { FORWARDED_HEADER, LEADER_HEADER } from '../../core/model/leadership.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
+import { completeUpgrade, upgradeHeaders } from '../../formats/web-socket-proxy.ts';
 import { type ChildIdentity, dialReplicaOptions } from './dial.ts';
 
 /**
@@ -71,6 +72,7 @@ export class LeaderForwarding {
         agent: this.#agentTo(leader.id, dialUrl),
         headers: {
           ...passedOn(request.headers),
+          ...upgradeHeaders(request),
           [FORWARDED_HEADER]: [...hops, this.#self].join(','),
         },
         timeout: ANSWER_TIMEOUT_MS,
@@ -82,6 +84,10 @@ export class LeaderForwarding {
         answer.once('error', () => response.destroy());
       },
     );
+    outgoing.once('upgrade', (answer, socket, head) => {
+      socket.setTimeout(0).unshift(head);
+      completeUpgrade(request.socket, answer);
+    });
     outgoing.once('timeout', () => outgoing.destroy());
     outgoing.once('error', () => {
       if (response.headersSent) response.destroy();

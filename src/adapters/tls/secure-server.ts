@@ -23,6 +23,7 @@ import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { FairQueue } from '../../core/base/fair-queue.ts';
 import { limits } from '../../core/base/limits.ts';
+import { DEBUG_PATH } from '../../core/model/debug.ts';
 import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 import type { ChildPeer } from '../../core/model/membership.ts';
@@ -38,6 +39,8 @@ export interface SecureServerOptions {
   readonly port: number;
   readonly identity: ServerIdentity;
   readonly request: RequestListener;
+  /** Gets the upgrades at `DEBUG_PATH`, which come from users. */
+  readonly debugUpgrade?: UpgradeHandler;
   /** For the log: a connection was refused before its first request. */
   readonly turnedAway: (reason: string, address: string) => void;
   /** The limits for strangers. The defaults are in `limits`. */
@@ -252,8 +255,9 @@ export class SecureServer {
 
   #route(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const path = (request.url ?? '').split('?', 1)[0] ?? '';
-    const handler =
-      this.#upgrades.get(path) ?? this.#upgrades.get(path.slice(0, path.lastIndexOf('/') + 1));
+    const handler = DEBUG_PATH.test(path)
+      ? this.#options.debugUpgrade
+      : (this.#upgrades.get(path) ?? this.#upgrades.get(path.slice(0, path.lastIndexOf('/') + 1)));
     if (handler) handler(request, socket, head);
     else refuseUpgrade(socket, 'not_found');
   }

@@ -2,11 +2,13 @@
 import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
 import { CodedError } from '../../core/model/errors.ts';
-import { ROLE_HEADER } from '../access.ts';
+import { completeUpgrade, isUpgrade, upgradeHeaders } from '../../formats/web-socket-proxy.ts';
+import { checkRole, ROLE_HEADER } from '../access.ts';
 import { actorHeader } from '../actor.ts';
 import { callChild } from '../child-api.ts';
 import { type Api, callSignal, type RouteContext } from '../context.ts';
 import { sendStream } from '../streams.ts';
+import { superviseUpgrade } from '../web-sockets.ts';
 
 /**
  * The cluster may need long before its answer begins: it receives a body over a slow link, or waits
@@ -55,7 +57,9 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
         if (context.backend.child(name)?.kind !== 'cluster')
           throw new CodedError('not_found', `cluster ${name}`);
         if (rest.startsWith('..')) throw new CodedError('not_found', rest);
-        const streaming = context.streams.enter(reply);
+        const isDebug = isUpgrade(request.raw);
+        if (isDebug) checkRole(request.role ?? 'viewer', 'admin');
+        const streaming = isDebug ? superviseUpgrade(context, reply) : context.streams.enter(reply);
         const { signal, settle } = callSignal(reply, context.clock, ANSWER_TIMEOUT_MS);
         const answer = await callChild((child) => context.backend.dialChild(child), {
           child: name,
@@ -64,11 +68,16 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           headers: {
             ...pick(request.headers, FORWARDED_REQUEST_HEADERS),
             ...actorHeader(request),
+            ...upgradeHeaders(request.raw),
             [ROLE_HEADER]: request.role ?? 'viewer',
           },
           body: request.body as Readable | undefined,
           signal,
         }).finally(settle);
+        if (isDebug && answer.statusCode === 101) {
+          completeUpgrade(reply.hijack().request.raw.socket, answer);
+          return;
+        }
         await sendStream(
           reply,
           answer.statusCode ?? 502,

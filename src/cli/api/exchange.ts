@@ -19,6 +19,7 @@ import {
   refusal,
   StreamBroken,
 } from './failures.ts';
+import type { AdoptSocket } from './web-socket.ts';
 
 export interface RequestOptions {
   /** Bytes are sent as they are, and everything else as JSON. */
@@ -112,6 +113,25 @@ export class Exchange {
       body: bytes,
     };
     return this.#successful(server, await this.#send(agent, server, request, timeouts));
+  }
+
+  /** Opens a WebSocket. Rejects with a `Failure`. */
+  async openSocket<T>(
+    server: string,
+    path: string,
+    adopt: AdoptSocket<T>,
+    timeouts: RequestTimeouts,
+  ) {
+    const { openWebSocket } = await import('./web-socket.ts');
+    const agent = await this.#agentFor(server, timeouts);
+    const { token } = this.#trust;
+    const request = { agent, token, signal: this.#ended, ...timeouts };
+    const outcome = await openWebSocket(new URL(path, server), request, adopt);
+    if ('opened' in outcome) return outcome.opened;
+    if (this.#ended.aborted) throw new Exit('interrupted');
+    const name = this.describe(server);
+    if ('error' in outcome) throw connectionFailure(name, outcome.error, outcome.progress);
+    throw refusal(name, outcome.refused, await this.#readText(server, outcome.refused));
   }
 
   async close(): Promise<void> {

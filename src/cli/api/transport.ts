@@ -31,6 +31,7 @@ import {
 } from './exchange.ts';
 import { Failure, StreamBroken } from './failures.ts';
 import { checkWhileQuiet } from './quiet-stream.ts';
+import type { AdoptSocket } from './web-socket.ts';
 
 export interface TransportOptions {
   /** The time for a request with all its retries. */
@@ -220,6 +221,21 @@ export class ApiTransport {
       stopChecks();
       response?.destroy();
     }
+  }
+
+  /** Opens a WebSocket. A lost request is not sent again, because its command may have run. */
+  openSocket<T>(path: string, adopt: AdoptSocket<T>): Promise<T> {
+    const route = routeInCluster(this.cluster, path);
+    return this.#withRetries({
+      attempt: (server, timeouts) =>
+        this.#exchange.openSocket(server, route, adopt, timeouts).catch((error: unknown) => {
+          throw error instanceof Failure && error.kind === 'lost' ? error.error : error;
+        }),
+      retryMs: this.#options.retryMs ?? RETRY_MS,
+      answerMs: ANSWER_TIMEOUT_MS,
+      retriesUnreachable: false,
+      temporary: LEADERLESS,
+    });
   }
 
   /** Also ends all streams, because an open stream would keep the process alive. */

@@ -1,0 +1,19 @@
+/** Measures the CPU and the memory of the machine for `tendril top`. */
+import { cpus, totalmem } from 'node:os';
+import type { NodeTop } from '../../core/model/top.ts';
+import { loadBetween, readCpuTimes, readMemoryUse } from './os-meter.ts';
+
+/** Returns a function that gives the use since this call. */
+export function beginMachineUse(): () => NodeTop['machine'] {
+  const before = readCpuTimes();
+  return () => {
+    const totalCpuMilli = 1000 * cpus().length;
+    const totalMemoryBytes = totalmem();
+    return {
+      cpuMilli: Math.round(totalCpuMilli * loadBetween(before, readCpuTimes())),
+      memoryBytes: Math.round(totalMemoryBytes * readMemoryUse()),
+      totalCpuMilli,
+      totalMemoryBytes,
+    };
+  };
+}

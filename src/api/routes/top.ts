@@ -1,0 +1,84 @@
+/** Asks each node below this orchestrator what it and its instances use now. */
+import * as z from 'zod/mini';
+import { limits } from '../../core/base/limits.ts';
+import { nodeTopSchema, TOP_PATH, type TopView, topViewSchema } from '../../core/model/top.ts';
+import type { ChildView } from '../../core/model/views.ts';
+import type { Backend } from '../backend.ts';
+import { listOf } from '../child-clusters.ts';
+import { type Api, callSignal, type RouteContext } from '../context.ts';
+import { integerText } from '../schemas.ts';
+
+/** Each level has a share of it. It is below the time after which clients try another replica. */
+const WITHIN_MS = 4_000;
+
+export function topRoute(api: Api, context: RouteContext): void {
+  api.get(
+    TOP_PATH,
+    {
+      schema: {
+        operationId: 'getTop',
+        summary: 'Measures the CPU and the memory that nodes and instances use',
+        tags: ['nodes'],
+        querystring: z.object({ withinMs: z.optional(integerText(30_000)) }),
+        response: { 200: topViewSchema },
+      },
+    },
+    async ({ query: { withinMs = WITHIN_MS } }, reply) => {
+      const { signal } = callSignal(reply, context.clock);
+      // Nodes in a formed cluster are in the answer of that cluster.
+      const waiting = context.backend.children().filter(({ state }) => state !== 'used');
+      const parts: TopView[] = [];
+      const askInTurn = async (): Promise<void> => {
+        for (let child = waiting.pop(); child && !signal.aborted; child = waiting.pop())
+          parts.push(await topOf(context, child, { withinMs, signal }));
+      };
+      await Promise.all(Array.from({ length: limits.topNodesAtOnce }, askInTurn));
+      return {
+        nodes: parts.flatMap(({ nodes }) => nodes),
+        instances: parts.flatMap(({ instances }) => instances),
+        unanswered: parts.flatMap(({ unanswered }) => unanswered),
+      };
+    },
+  );
+}
+
+async function topOf(
+  context: RouteContext,
+  child: ChildView,
+  call: { readonly withinMs: number; readonly signal: AbortSignal },
+): Promise<TopView> {
+  const { backend } = context;
+  const { name } = child;
+  const request = { ...call, path: TOP_PATH };
+  const missing = (reason: string) => ({
+    nodes: [],
+    instances: [],
+    unanswered: [{ name, reason }],
+  });
+  if (child.kind === 'cluster') {
+    const top = await listOf(context, child, { ...request, schema: topViewSchema });
+    return typeof top === 'string' ? missing(top) : inCluster(backend, name, top);
+  }
+  const top = await listOf(context, child, { ...request, schema: nodeTopSchema });
+  if (typeof top === 'string') return missing(top);
+  const instances = top.instances.flatMap((use) => {
+    const instance = backend.instance(use.id);
+    return instance?.child === name ? { ...use, service: instance.service, node: name } : [];
+  });
+  return { nodes: [{ name, ...top.machine }], instances, unanswered: [] };
+}
+
+/** Instances of this orchestrator get their own names, and all else the prefix of the cluster. */
+function inCluster(backend: Backend, cluster: string, top: TopView): TopView {
+  const below = (name: string) => `${cluster}/${name}`;
+  return {
+    nodes: top.nodes.map((node) => ({ ...node, name: below(node.name) })),
+    unanswered: top.unanswered.map((other) => ({ ...other, name: below(other.name) })),
+    instances: top.instances.map((use) => {
+      const own = backend.instance(/^parent:(.*)$/.exec(use.service)?.[1] ?? '');
+      const { id, service } =
+        own?.child === cluster ? own : { id: below(use.id), service: below(use.service) };
+      return { ...use, id, service, node: below(use.node) };
+    }),
+  };
+}

@@ -1,0 +1,59 @@
+/** Opens a WebSocket at one replica. Loaded only by the commands that need it. */
+import type { IncomingMessage } from 'node:http';
+import type { Agent } from 'node:https';
+import { WebSocket } from 'ws';
+import { SOCKET_OPTIONS } from '../../formats/debug-socket.ts';
+import type { RequestProgress } from './failures.ts';
+
+export interface WebSocketRequest {
+  readonly agent: Agent;
+  readonly token: string;
+  readonly connectMs: number;
+  readonly answerMs: number;
+  /** Ends the socket, also after it has opened. */
+  readonly signal: AbortSignal;
+}
+
+/** Adds the listeners. It is called at once, because the first message may follow the answer. */
+export type AdoptSocket<T> = (socket: WebSocket) => T;
+
+type Outcome<T> =
+  | { readonly opened: T }
+  | { readonly refused: IncomingMessage }
+  | { readonly error: Error; readonly progress: RequestProgress };
+
+export function openWebSocket<T>(
+  url: URL,
+  { agent, answerMs, connectMs, signal, token }: WebSocketRequest,
+  adopt: AdoptSocket<T>,
+): Promise<Outcome<T>> {
+  const progress = { connected: false, timeout: '' };
+  const end = () => socket.terminate();
+  const startTimer = (ms: number, missing: string) =>
+    setTimeout(() => {
+      progress.timeout = `no ${missing} within ${ms / 1000} s`;
+      end();
+    }, ms);
+  let timer = startTimer(connectMs, 'connection');
+  const socket = new WebSocket(url, {
+    ...{ ...SOCKET_OPTIONS, agent, headers: { authorization: `Bearer ${token}` } },
+    // The request is sent as soon as the handshake of TLS is complete.
+    finishRequest: (request) =>
+      request.end(() => {
+        progress.connected = true;
+        clearTimeout(timer);
+        timer = startTimer(answerMs, 'answer');
+      }),
+  });
+  if (signal.aborted) end();
+  signal.addEventListener('abort', end, { once: true });
+  socket.once('close', () => signal.removeEventListener('abort', end));
+  return new Promise<Outcome<T>>((resolve) => {
+    socket.once('open', () => resolve({ opened: adopt(socket) }));
+    socket.once('unexpected-response', (_request, refused) => {
+      refused.once('close', end);
+      resolve({ refused });
+    });
+    socket.on('error', (error) => resolve({ error, progress }));
+  }).finally(() => clearTimeout(timer));
+}

@@ -1,0 +1,70 @@
+/** `tendril top [instances | nodes] [NAME]` */
+import type { Command } from 'commander';
+import { CodedError } from '../../core/model/errors.ts';
+import { TOP_PATH, type TopView, topViewSchema } from '../../core/model/top.ts';
+import { accept } from '../api/accept.ts';
+import { withClient } from '../connect.ts';
+import { parseKind } from '../kinds.ts';
+import { addExamples, addOutputOption, type OutputFormat } from '../options.ts';
+import { readableBytes, readableCpu, readablePercent } from '../output/amounts.ts';
+import { type Column, gridOf } from '../output/columns.ts';
+import { formatTable } from '../output/table.ts';
+import { printable, type Shell } from '../shell.ts';
+import { cellContext } from './get.ts';
+
+const instanceColumns: readonly Column<TopView['instances'][number]>[] = [
+  { head: 'NAME', cell: (use) => use.id },
+  { head: 'NODE', cell: (use) => use.node },
+  { head: 'CPU', cell: (use) => readableCpu(use.cpuMilli) },
+  { head: 'MEMORY', cell: (use) => readableBytes(use.memoryBytes) },
+];
+
+const nodeColumns: readonly Column<TopView['nodes'][number]>[] = [
+  { head: 'NAME', cell: (use) => use.name },
+  { head: 'CPU', cell: (use) => readableCpu(use.cpuMilli) },
+  { head: 'CPU%', cell: (use) => readablePercent(use.cpuMilli / (use.totalCpuMilli || 1)) },
+  { head: 'MEMORY', cell: (use) => readableBytes(use.memoryBytes) },
+  {
+    head: 'MEMORY%',
+    cell: (use) => readablePercent(use.memoryBytes / (use.totalMemoryBytes || 1)),
+  },
+];
+
+export function register(program: Command, shell: Shell): void {
+  const command = program
+    .command('top')
+    .description(
+      'Measures the CPU and the memory that instances or nodes use now, and lists the busiest first. ' +
+        'CPU is in cores, and 250m is a quarter of a core (docs/debugging.md).',
+    )
+    .argument('[kind]', 'instances or nodes', 'instances')
+    .argument('[name]', 'only this instance, service, node or cluster');
+  addOutputOption(command, ['table', 'json']);
+  addExamples(command, 'tendril top', 'tendril top nodes', 'tendril top instances web').action(
+    async (written: string, name: string | undefined, flags: { output: OutputFormat }, called) => {
+      const kind = parseKind(written, ['instance', 'node']);
+      const top = await withClient(shell, called, async ({ transport }) =>
+        accept(topViewSchema, await transport.json('GET', TOP_PATH)),
+      );
+      for (const other of top.unanswered)
+        shell.stderr.write(`warning: ${printable(`${other.name} is missing: ${other.reason}`)}\n`);
+      const isWanted = (...names: string[]) =>
+        name === undefined || names.some((one) => `${one}/`.startsWith(`${name}/`));
+      const print = <Use extends { cpuMilli: number; memoryBytes: number }>(
+        columns: readonly Column<Use>[],
+        uses: Use[],
+      ): void => {
+        uses.sort((a, b) => b.cpuMilli - a.cpuMilli || b.memoryBytes - a.memoryBytes);
+        if (uses.length === 0 && name !== undefined)
+          throw new CodedError('not_found', `a running ${kind} for ${name}`);
+        if (flags.output === 'json') shell.stdout.write(`${JSON.stringify(uses, null, 2)}\n`);
+        else if (uses.length === 0) shell.stderr.write(`No ${kind} is running.\n`);
+        else shell.stdout.write(formatTable(gridOf(columns, uses, cellContext(shell, 'table'))));
+      };
+      const nodes = top.nodes.filter((use) => isWanted(use.name));
+      const instances = top.instances.filter((use) => isWanted(use.id, use.service, use.node));
+      if (kind === 'node') print(nodeColumns, nodes);
+      else print(instanceColumns, instances);
+    },
+  );
+}

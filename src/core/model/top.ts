@@ -1,0 +1,29 @@
+/** What nodes and instances use, measured on request for `tendril top` (ADR 0033). */
+import * as z from 'zod/mini';
+
+export const TOP_PATH = '/v1/top';
+/** A node measures the CPU time twice, this far apart. */
+export const TOP_INTERVAL_MS = 500;
+
+const amount = z.number().check(z.minimum(0));
+/** `cpuMilli`: thousandths of a core. */
+const use = { cpuMilli: amount, memoryBytes: amount };
+const machine = { ...use, totalCpuMilli: amount, totalMemoryBytes: amount };
+
+/** The answer of a node. */
+export const nodeTopSchema = z.object({
+  machine: z.object(machine),
+  instances: z.array(z.object({ id: z.string(), ...use })),
+});
+export type NodeTop = z.output<typeof nodeTopSchema>;
+
+/** The answer of an orchestrator. Nodes have their paths, such as `garching/n2`. */
+export const topViewSchema = z.strictObject({
+  nodes: z.array(z.strictObject({ name: z.string(), ...machine })),
+  instances: z.array(
+    z.strictObject({ id: z.string(), service: z.string(), node: z.string(), ...use }),
+  ),
+  /** Nodes and clusters that are missing, and why. */
+  unanswered: z.array(z.strictObject({ name: z.string(), reason: z.string() })),
+});
+export type TopView = z.output<typeof topViewSchema>;

@@ -1,0 +1,95 @@
+/**
+ * The frames of a debug session: one byte for the channel, then the payload (docs/debugging.md). A
+ * WebSocket carries one frame in each message. In a stream, its length precedes it in four bytes.
+ */
+import type { Writable } from 'node:stream';
+import { limits } from '../core/base/limits.ts';
+import {
+  type DebugControl,
+  type DebugOrder,
+  debugControlSchema,
+  debugOrderSchema,
+} from '../core/model/debug.ts';
+import { CodedError, ERRORS } from '../core/model/errors.ts';
+import { ChunkReader } from './chunk-reader.ts';
+
+/** By their numbers. An empty frame on the channel `input` ends the input. */
+const CHANNELS = ['input', 'output', 'errors', 'control'] as const;
+const LENGTH_BYTES = 4;
+
+export type DataChannel = Exclude<(typeof CHANNELS)[number], 'control'>;
+export type DebugFrame = { readonly type: DataChannel; readonly bytes: Buffer } | DebugControl;
+
+export const END_OF_INPUT = Buffer.of(CHANNELS.indexOf('input'));
+
+export function* dataFrames(channel: DataChannel, bytes: Uint8Array): Generator<Buffer> {
+  const step = limits.debugFrameBytes - 1;
+  for (let at = 0; at < bytes.length; at += step)
+    yield Buffer.concat([Buffer.of(CHANNELS.indexOf(channel)), bytes.subarray(at, at + step)]);
+}
+
+export function controlFrame(control: DebugControl): Buffer {
+  const json = Buffer.from(JSON.stringify(control));
+  return Buffer.concat([Buffer.of(CHANNELS.indexOf('control')), json]);
+}
+
+export function failureFrame({ code, message }: CodedError): Buffer {
+  const problem = message.slice(ERRORS[code].message.length + ': '.length);
+  return controlFrame({ type: 'failed', code, problem });
+}
+
+/** Null for a frame that this release does not know. Receivers ignore it (ADR 0019). */
+export function parseFrame(frame: Buffer): DebugFrame | null {
+  const channel = CHANNELS[frame[0] ?? CHANNELS.length];
+  if (channel === undefined) return null;
+  const bytes = frame.subarray(1);
+  if (channel !== 'control') return { type: channel, bytes };
+  return debugControlSchema.safeParse(parseJson(bytes)).data ?? null;
+}
+
+/** The value of `DEBUG_HEADER`. */
+export function formatOrder(order: DebugOrder): string {
+  return Buffer.from(JSON.stringify(order)).toString('base64url');
+}
+
+export function parseOrder(header: unknown): DebugOrder {
+  const order = debugOrderSchema.safeParse(parseJson(Buffer.from(String(header), 'base64url')));
+  if (order.success) return order.data;
+  throw new CodedError('node_unsuitable', 'its release does not know this kind of session');
+}
+
+/** Rejects if the stream fails, or if a frame is too large or incomplete. */
+export async function* readFrames(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
+  const reader = new ChunkReader(stream, 'a frame');
+  while (await reader.hasMore()) {
+    const length = (await reader.take(LENGTH_BYTES)).readUInt32BE();
+    if (length > limits.debugFrameBytes) throw new CodedError('too_large', 'a frame');
+    yield await reader.take(length);
+  }
+}
+
+export function writeFrame(stream: Writable, frame: Buffer): Promise<void> {
+  const length = Buffer.alloc(LENGTH_BYTES);
+  length.writeUInt32BE(frame.length);
+  return writeBytes(stream, Buffer.concat([length, frame]));
+}
+
+/** Resolves when the stream can take more. A closed stream discards the bytes. */
+export async function writeBytes(stream: Writable, bytes: Uint8Array): Promise<void> {
+  if (!stream.writable || stream.write(bytes)) return;
+  await new Promise<void>((resolve) => {
+    const done = (): void => {
+      stream.off('drain', done).off('close', done);
+      resolve();
+    };
+    stream.on('drain', done).on('close', done);
+  });
+}
+
+function parseJson(bytes: Buffer): unknown {
+  try {
+    return JSON.parse(bytes.toString());
+  } catch {
+    return undefined;
+  }
+}

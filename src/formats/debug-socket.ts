@@ -1,0 +1,67 @@
+/** What both ends of the WebSocket of a debug session do: flow control and heartbeats. */
+import { Readable } from 'node:stream';
+import type { WebSocket } from 'ws';
+import { limits } from '../core/base/limits.ts';
+
+export const SOCKET_OPTIONS = {
+  perMessageDeflate: false,
+  maxPayload: limits.debugFrameBytes,
+  // A pager may read the last frames much later. The heartbeats detect an end that has vanished.
+  closeTimeout: 2 ** 31 - 1,
+};
+
+/** Frames that wait for a slow reader. Then the socket stops reading. */
+const WAITING_FRAMES = 4;
+
+export class DebugSocket {
+  /** Ends when the socket closes, for whatever reason. */
+  readonly frames: AsyncIterable<Buffer>;
+  readonly #socket: WebSocket;
+
+  /** `socket`: it is open. `onHeartbeat`: called regularly while the other end answers. */
+  constructor(socket: WebSocket, onHeartbeat: () => void = () => undefined) {
+    const highWaterMark = WAITING_FRAMES;
+    const frames = new Readable({ objectMode: true, highWaterMark, read: () => socket.resume() });
+    this.#socket = socket;
+    this.frames = frames;
+    let silentMs = 0;
+    for (const event of ['message', 'ping', 'pong'])
+      socket.on(event, () => {
+        silentMs = 0;
+      });
+    // Both ends send pings, because a paused end answers none.
+    const heartbeats = setInterval(() => {
+      silentMs = socket.isPaused ? 0 : silentMs + limits.debugHeartbeatMs;
+      if (silentMs >= limits.debugSilenceMs) socket.terminate();
+      else {
+        socket.ping();
+        onHeartbeat();
+      }
+    }, limits.debugHeartbeatMs);
+    socket.on('message', (frame) => frames.push(frame) || socket.pause());
+    socket.on('error', () => socket.terminate());
+    socket.once('close', () => {
+      clearInterval(heartbeats);
+      frames.push(null);
+    });
+  }
+
+  get isOpen(): boolean {
+    return this.#socket.readyState === this.#socket.OPEN;
+  }
+
+  /** Resolves when the frame is sent. A closed socket discards it. */
+  send(frame: Buffer): Promise<void> {
+    return new Promise((resolve) => this.#socket.send(frame, () => resolve()));
+  }
+
+  /** The other end gets all frames that were sent. */
+  close(): void {
+    this.#socket.removeAllListeners('message').resume();
+    this.#socket.close(1000);
+  }
+
+  terminate(): void {
+    this.#socket.terminate();
+  }
+}
