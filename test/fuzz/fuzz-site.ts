@@ -260,8 +260,7 @@ function controlGroups(uid: string, known: ReadonlySet<string>): readonly string
 }
 
 function isAtRest({ state, reason, refusals }: InstanceView): boolean {
-  // MIGRATING: a second manifest of the same name has changed the service, and the successor may
-  // never run.
+  // MIGRATING: the successor may never run.
   const mayWait = ['FAILED', 'REFUSED', 'REQUESTED', 'STARTING', 'MIGRATING'].includes(state);
   return state === 'RUNNING' || (mayWait && (reason !== '' || refusals.length > 0));
 }

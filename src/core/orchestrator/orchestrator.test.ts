@@ -139,11 +139,9 @@ describe('an orchestrator', () => {
     site.request(web());
     site.obey('n1', 'n2');
     site.request(web({ env: { VERSION: '2' } }));
-    expect(Object.values(site.states()).sort()).toEqual(['MIGRATING', 'RUNNING', 'SCHEDULED_NODE']);
+    expect(Object.values(site.states()).sort()).toEqual(['RUNNING', 'RUNNING', 'SCHEDULED_NODE']);
     const running = () =>
-      [...site.core.state.instances.values()].filter(
-        (one) => site.states()[one.id] === 'RUNNING' || site.states()[one.id] === 'MIGRATING',
-      );
+      [...site.core.state.instances.values()].filter((one) => site.states()[one.id] === 'RUNNING');
     for (let round = 0; round < 6; round++) {
       expect(running().length).toBeGreaterThanOrEqual(2);
       site.obey('n1', 'n2');

@@ -145,7 +145,7 @@ describe('an update whose new instance has room only where the old one is', () =
       const site = running(1, port);
       site.request(web({ replicas: 1, ...port, ...change, env: { VERSION: '2' } }));
       site.pass(5_000, 'n1');
-      expect(site.states()).toEqual({ 'web-1': 'MIGRATING', 'web-2': 'REQUESTED' });
+      expect(site.states()).toEqual({ 'web-1': 'RUNNING', 'web-2': 'REQUESTED' });
     }
   });
 
@@ -153,7 +153,7 @@ describe('an update whose new instance has room only where the old one is', () =
     const site = running(1);
     site.request(web({ replicas: 1, command: ['wbe'] }));
     site.report('n1', [reportOf('web-2', 'REFUSED', 'wbe: not found')]);
-    expect(site.states()).toEqual({ 'web-1': 'MIGRATING', 'web-2': 'REQUESTED' });
+    expect(site.states()).toEqual({ 'web-1': 'RUNNING', 'web-2': 'REQUESTED' });
     site.pass(20_000, 'n1');
     expect(site.on('n1')).toContain('web-1');
   });

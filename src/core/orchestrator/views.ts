@@ -80,9 +80,12 @@ export function stateOf(
   const successor = own === 'RUNNING' ? state.successorOf(instance.id) : null;
   if (successor === null) return { state: own, reason: report.reason };
   const waits = successor.child === null ? waitingReason(successor, context) : '';
+  // An update is no migration: its successor often starts on the same node.
+  const isUpdate = successor.generation !== instance.generation && instance.move === null;
+  const next = isUpdate ? `${successor.id} (version ${successor.generation})` : successor.id;
   return {
-    state: 'MIGRATING',
-    reason: `${successor.id} takes over${waits === '' ? '' : `, but has no place: ${waits}`}`,
+    state: isUpdate ? 'RUNNING' : 'MIGRATING',
+    reason: `${next} takes over${waits === '' ? '' : `, but has no place: ${waits}`}`,
   };
 }
 
