@@ -60,12 +60,13 @@ export interface UpFlags extends LogFlags, DnsFlags {
 
 /** In the order of the help text. */
 export function addFlags(command: Command): void {
-  addJoinFlags(command);
-  addPortFlags(command);
-  addUserFlags(command);
-  addLogFlags(command);
-  addMachineFlags(command);
-  addOutputFlags(command);
+  addJoinFlags(command.optionsGroup('Start or join:'));
+  addPortFlags(command.optionsGroup('Addresses of an orchestrator:'));
+  addMachineFlags(command.optionsGroup('Running services:'));
+  addReplicaFlags(command.optionsGroup('Several replicas of an orchestrator (docs/replicas.md):'));
+  addUserFlags(command.optionsGroup('Leading users to services:'));
+  addLogFlags(command.optionsGroup('The log in etcd:'));
+  addOutputFlags(command.optionsGroup('Options:'));
 }
 
 function addJoinFlags(command: Command): void {
@@ -76,17 +77,21 @@ function addJoinFlags(command: Command): void {
     )
     .option('--name <NAME>', 'name of the node (default: the host name)')
     .option('--join <URL>', 'join this orchestrator as a worker: https://HOST:7443; needs a token')
-    .option('--role <ROLE>', 'with --join: become a replica of the orchestrator, voter or learner')
     .option('--parent <URL>', 'be a cluster of this orchestrator: https://HOST:7443; needs a token')
     .option(
       '--token-file <FILE>',
       'file with the token for --join or --parent; or TENDRIL_TOKEN, or --token (visible in `ps`)',
     )
+    .option('--no-worker', 'run no services on this node');
+}
+
+function addReplicaFlags(command: Command): void {
+  command
+    .option('--role <ROLE>', 'with --join: become a replica of the orchestrator, voter or learner')
     .option(
       '--leadership <MODE>',
-      `for a new orchestrator: ${LEADERSHIP_MODES.join(' or ')} (default: standing; see docs/replicas.md)`,
-    )
-    .option('--no-worker', 'run no services on this node');
+      `for a new orchestrator: ${LEADERSHIP_MODES.join(' or ')} (default: standing)`,
+    );
 }
 
 function addPortFlags(command: Command): void {

@@ -118,6 +118,12 @@ function checkOptions(options: UpOptions, stored: Profile | null): void {
       'invalid_request',
       '--join makes a worker, --parent a cluster: give one of them',
     );
+  // Otherwise a new node would become a root, and a removed node would stay removed.
+  if ((options.token ?? options.tokenFile) && !(options.join ?? options.parent))
+    throw new CodedError(
+      'invalid_request',
+      'a token needs an address: --join URL for a worker, or --parent URL for a cluster',
+    );
   const name = options.name ?? stored?.name ?? defaultName();
   if (!isName(name))
     throw new CodedError(

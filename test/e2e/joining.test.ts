@@ -172,6 +172,13 @@ describe('a token that is no good', () => {
     expect(await usesLeft(good)).toBe(0);
   });
 
+  test('without an address starts no root', async () => {
+    const directory = join(site.directory, 'lonely');
+    const run = await site.cli('up', '--data-dir', directory, '--token', 'tdl1.a.b.c');
+    expect(run.exitCode).toBe(2);
+    expect(run.stderr).toContain('a token needs an address: --join URL');
+  });
+
   test('that is missing is asked for', async () => {
     const run = await site.cli(
       'up',
