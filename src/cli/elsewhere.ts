@@ -1,4 +1,5 @@
 /** Commands of docker, kubectl, nomad and k3s, and the command of Tendril that does the same. */
+import { nearest } from '../core/base/nearest.ts';
 
 const APPLY = 'tendril apply -f FILE --wait';
 const PREVIEW = 'tendril diff -f FILE, or tendril apply -f FILE --dry-run';
@@ -8,6 +9,7 @@ const INSTANCES = 'tendril get instances';
 const NODES = 'tendril get nodes';
 const CONTEXTS = 'tendril context list';
 const GO_BACK = 'tendril rollback SERVICE; the versions: tendril history SERVICE';
+const TASKS = 'tendril run -- COMMAND, or tendril apply -f FILE with kind: Task (docs/tasks.md)';
 const JOIN =
   'tendril up --join https://HOST:7443 --token-file FILE; create the token with tendril token create';
 
@@ -25,6 +27,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   members: NODES,
   clusters: 'tendril get clusters',
   stats: 'tendril top',
+  sites: 'tendril get clusters',
   info: 'tendril status',
   inspect: 'tendril describe KIND NAME, or tendril get KIND NAME -o json',
   show: 'tendril describe KIND NAME',
@@ -35,13 +38,16 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   start: `${APPLY}; for a node: tendril up`,
   create: APPLY,
   deploy: APPLY,
-  job: `${APPLY}; Tendril has no jobs: it restarts every program that ends`,
+  job: TASKS,
+  jobs: TASKS,
+  cron: TASKS,
+  compose: 'tendril apply -f compose.yaml (docs/compose.md)',
   wait: APPLY,
   rollout: `${APPLY}; then tendril history, rollback or restart SERVICE`,
   update: APPLY,
   edit: 'tendril get service NAME -o yaml > FILE, change it, then tendril apply -f FILE',
   set: 'change the file of the service, then tendril apply -f FILE',
-  label: 'for a service, change its file; for a node: tendril up --label KEY=VALUE',
+  label: 'for a service, change its file; for a node: tendril node label NAME KEY=VALUE',
   plan: PREVIEW,
   validate: PREVIEW,
   secret: 'tendril apply -f FILE, with kind: Secret (docs/secrets.md)',
@@ -71,24 +77,70 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   backup: 'docs/operations.md explains how to back up a data directory',
 };
 
-export function commandElsewhere(word: string): string | undefined {
-  return Object.hasOwn(ELSEWHERE, word) ? ELSEWHERE[word] : undefined;
+/** Below a command, such as `node`. */
+const BELOW_COMMAND: Readonly<Record<string, string>> = {
+  ...forChildren('node'),
+  ...forChildren('cluster'),
+  'context current': CONTEXTS,
+  'context get-contexts': CONTEXTS,
+  'context use-context': 'tendril context use NAME',
+  'context create': 'tendril context add NAME --server URL --token TOKEN',
+  'context rm': 'tendril context delete NAME',
+  'token rm': 'tendril token revoke ID',
+  'token delete': 'tendril token revoke ID',
+  'task ls': 'tendril get tasks, or tendril get runs',
+};
+
+function forChildren(kind: string): Record<string, string> {
+  return Object.fromEntries([
+    ...['inspect', 'describe', 'status'].map((word) => [
+      `${kind} ${word}`,
+      `tendril describe ${kind} NAME`,
+    ]),
+    ...['rm', 'delete'].map((word) => [`${kind} ${word}`, `tendril ${kind} remove NAME`]),
+  ]);
+}
+
+/** `words`: `ps`, or `node ls`. */
+export function commandElsewhere(words: string): string | undefined {
+  return lookUp(ELSEWHERE, words) ?? lookUp(BELOW_COMMAND, words);
+}
+
+/** The same for a mistyped word. */
+export function nearCommandElsewhere(word: string): string | undefined {
+  return lookUp(ELSEWHERE, nearest(word, Object.keys(ELSEWHERE)) ?? '');
+}
+
+const NO_NAMESPACES = 'Tendril has no namespaces; for a site: --cluster NAME; for all sites: -A';
+const USE_JQ = "use -o json with jq, for example: jq -r '.items[].name'";
+
+/** By the text that the parser quotes in its error. */
+const OPTIONS_ELSEWHERE: readonly (readonly [RegExp, string])[] = [
+  [/^(-n|--namespace|--all-namespaces)(=|$)/, NO_NAMESPACES],
+  [/^--sort-by/, "pipe the table through sort, or use -o json with jq '.items | sort_by(.name)'"],
+  [/^(jsonpath|go-template|custom-columns|--format)/, USE_JQ],
+  [/^--wait=false$/, 'use --no-wait for delete; other commands wait only with --wait'],
+];
+
+/** `error`: the message of the parser about an unknown option or value. */
+export function optionElsewhere(error: string): string | undefined {
+  const [, quoted = ''] = /(?:unknown option|' argument) '([^']*)'/.exec(error) ?? [];
+  return OPTIONS_ELSEWHERE.find(([pattern]) => pattern.test(quoted))?.[1];
 }
 
 const KINDS_ELSEWHERE: Readonly<Record<string, string>> = {
-  ...{ pod: 'instances', container: 'instances', alloc: 'instances' },
-  ...{
-    deployment: 'services',
-    deploy: 'services',
-    daemonset: 'services',
-    statefulset: 'services',
-    job: 'services',
-  },
-  ...{ machine: 'nodes', agent: 'nodes', member: 'nodes' },
+  ...{ pod: 'instances', po: 'instances', container: 'instances', alloc: 'instances' },
+  ...{ deployment: 'services', deploy: 'services', daemonset: 'services' },
+  ...{ statefulset: 'services', job: 'tasks', cronjob: 'tasks' },
+  ...{ configmap: 'configs', cm: 'configs', pv: 'volumes', pvc: 'volumes' },
+  ...{ machine: 'nodes', agent: 'nodes', member: 'nodes', site: 'clusters' },
 };
 
 /** The kind in Tendril for a kind of another tool. */
 export function kindElsewhere(word: string): string | undefined {
-  const singular = word.toLowerCase().replace(/s$/, '');
-  return Object.hasOwn(KINDS_ELSEWHERE, singular) ? KINDS_ELSEWHERE[singular] : undefined;
+  return lookUp(KINDS_ELSEWHERE, word.toLowerCase().replace(/s$/, ''));
+}
+
+function lookUp(table: Readonly<Record<string, string>>, key: string): string | undefined {
+  return Object.hasOwn(table, key) ? table[key] : undefined;
 }

@@ -71,7 +71,7 @@ export function parseKind(text: string, kinds: readonly KindName[] = KINDS): Kin
   throw new InvalidArgumentError(`Unknown kind "${text}". ${help}${help.endsWith('?') ? '' : '.'}`);
 }
 
-function findKind(text: string, kinds: readonly KindName[]): KindName | undefined {
+export function findKind(text: string, kinds: readonly KindName[]): KindName | undefined {
   const wanted = text.toLowerCase();
   return kinds.find(
     (kind) => kind === wanted || pluralOf(kind) === wanted || (SHORT[kind] ?? []).includes(wanted),

@@ -6,7 +6,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from 'commander
 import { nearest } from '../core/base/nearest.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { COMMANDS, type CommandEntry, GROUPS, HELP_GROUP } from './command-list.ts';
-import { commandElsewhere } from './elsewhere.ts';
+import { commandElsewhere, nearCommandElsewhere, optionElsewhere } from './elsewhere.ts';
 import { EXIT_CODES, Exit, exitCodeOf } from './exit-codes.ts';
 import { durationOption } from './options.ts';
 import { reportError } from './report-error.ts';
@@ -98,7 +98,10 @@ function programWithFlags(shell: Shell): Command {
       writeErr: (text) => void shell.stderr.write(text),
       getOutHasColors: () => false,
       getErrHasColors: () => false,
-      outputError: (text, write) => write(text.replace(/\n+$/, '\n')),
+      outputError: (text, write) => {
+        const advice = optionElsewhere(text);
+        write(text.replace(/\n+$/, advice === undefined ? '\n' : `\n  ${advice}\n`));
+      },
     })
     .exitOverride()
     .addHelpText('after', afterHelp);
@@ -149,10 +152,11 @@ const DRASTIC = new Set(['up', 'upgrade', 'recover', 'delete', 'remove', 'revoke
 function addHints(command: Command): void {
   if (command.commands.length > 0)
     command.on('command:*', ([word = '']: string[]) => {
-      const elsewhere = command.parent ? undefined : commandElsewhere(word);
+      const elsewhere = commandElsewhere(command.parent ? `${command.name()} ${word}` : word);
       const names = command.commands.map((sub) => sub.name()).filter((name) => !DRASTIC.has(name));
       const near = word === 'ls' && names.includes('list') ? 'list' : nearest(word, names);
-      const hint = elsewhere ?? `${fullName(command)} --help`;
+      const mistyped = command.parent || near ? undefined : nearCommandElsewhere(word);
+      const hint = elsewhere ?? mistyped ?? `${fullName(command)} --help`;
       const meant =
         elsewhere === undefined && near !== undefined ? `(Did you mean ${near}?)\n` : '';
       command.showHelpAfterError(false);

@@ -4,7 +4,17 @@ import { KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { withClient } from '../connect.ts';
-import { kindNames, ownService, parseReferences, type Reference, resourceKind } from '../kinds.ts';
+import { kindElsewhere } from '../elsewhere.ts';
+import {
+  findKind,
+  KINDS,
+  kindNames,
+  ownService,
+  parseReferences,
+  pluralOf,
+  type Reference,
+  resourceKind,
+} from '../kinds.ts';
 import { addExamples, FILES, fileOption, timeoutOption, type WaitFlags } from '../options.ts';
 import type { Shell } from '../shell.ts';
 
@@ -74,6 +84,7 @@ async function referencesOf(
   files: readonly string[] | undefined,
 ): Promise<readonly Reference[]> {
   if (files === undefined) {
+    checkDeletable(kind?.split('/')[0]);
     const references = kind === undefined ? [] : parseReferences([kind, ...names], DELETABLE);
     if (references.length === 0)
       throw new CodedError(
@@ -96,6 +107,21 @@ async function referencesOf(
       resource.kind === written ? { kind: singular, name: resource.metadata.name } : [],
     ),
   );
+}
+
+const INSTEAD: Readonly<Record<string, string>> = {
+  node: 'tendril node remove NAME',
+  cluster: 'tendril cluster remove NAME',
+  token: 'tendril token revoke ID',
+  run: 'tendril task cancel RUN',
+  instance: 'tendril restart SERVICE replaces them, and tendril scale SERVICE 0 stops them',
+};
+
+function checkDeletable(written = ''): void {
+  const kind = findKind(kindElsewhere(written) ?? written, KINDS) ?? '';
+  const instead = INSTEAD[kind];
+  if (instead !== undefined)
+    throw new CodedError('invalid_request', `delete is not for ${pluralOf(kind)}: ${instead}`);
 }
 
 /** Only topologies have dependents that can do without them. */
