@@ -69,7 +69,8 @@ export async function waitForServices(
         if (synced && Number.isFinite(nextMs)) proven = setTimeout(() => resolve('proven'), nextMs);
       });
       const next = await Promise.race([arriving, proving, timeout]);
-      if (next === 'timeout') throw timedOut(openNames(), services, instances, timeoutMs);
+      if (next === 'timeout')
+        throw timedOut(openNames(), services, instances, timeoutMs, client.transport.program);
       if (next === 'proven') continue;
       arriving = messages.next();
       const message = next.value;
@@ -233,6 +234,7 @@ function timedOut(
   services: ReadonlyMap<string, ServiceView>,
   instances: ReadonlyMap<string, InstanceView>,
   timeoutMs: number,
+  program: string,
 ): CodedError {
   const details: ErrorDetail[] = [];
   for (const name of names) {
@@ -256,7 +258,10 @@ function timedOut(
     instancesOf(name, instances).some(({ state }) => state === 'FAILED'),
   );
   if (failed === undefined) return new CodedError('timed_out', what, details);
-  return new HintedError('timed_out', what, details, `See its output: tendril logs ${failed}`);
+  const hint = instancesOf(failed, instances).some(({ exitCode }) => exitCode === 0)
+    ? 'A service has to keep running. For a program that ends, use kind: Task (docs/tasks.md).'
+    : `See its output: ${program} logs ${failed}`;
+  return new HintedError('timed_out', what, details, hint);
 }
 
 function isReady({ ready, state }: InstanceView): boolean {

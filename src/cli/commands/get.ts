@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { matches as matchesLabels, type Selector } from '../../core/formation/selector.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { INSTANCE_STATES } from '../../core/model/instance-state.ts';
 import type { Labels } from '../../core/model/labels.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
@@ -260,7 +261,11 @@ async function watch(
     if (message.kind === 'synced') {
       const grid = gridOfEntries(source, [...known.values()], context);
       widths = widthsOf(grid);
-      if (isTable(output)) shell.stdout.write(formatList(grid, headers));
+      // Later rows should not shift the columns, so there is room for the longest state.
+      if (kind === 'instance') widths[STATE_COLUMN] = INSTANCE_STATE_WIDTH;
+      const rows = headers === false ? grid.rows : [grid.head, ...grid.rows];
+      if (isTable(output))
+        shell.stdout.write(rows.length > 0 ? formatTable({ head: [], rows }, widths) : '');
       else
         for (const entry of known.values())
           shell.stdout.write(await formatChange(kind, entry, output));
@@ -291,6 +296,7 @@ async function watch(
 
 /** A deleted entry shows GONE in the second column. */
 const STATE_COLUMN = 1;
+const INSTANCE_STATE_WIDTH = Math.max(...INSTANCE_STATES.map(({ length }) => length));
 
 async function formatChange(
   kind: KindName,

@@ -41,7 +41,7 @@ it('places an instance only on a node with one of the used service (U4)', () => 
   apply(site, web(near('db', 'node', cpu(1)), 'large'));
   expect(placesOf(site, 'large')).toEqual([null]);
   expect(reasonsOf(site, 'large')).toEqual([
-    '2 nodes have no instance of db, 1 has too little free',
+    '2 nodes have no instance of db, 1 has too few free resources',
   ]);
 });
 
