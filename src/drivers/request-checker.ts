@@ -3,13 +3,13 @@ import { limits } from '../core/base/limits.ts';
 import { ok, type Result, refused } from '../core/base/result.ts';
 import { TokenBucket } from '../core/base/token-bucket.ts';
 import type { BlobReference } from '../core/model/artifact.ts';
+import type { ErrorDetail } from '../core/model/errors.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { SecretCipher } from '../core/model/secrets.ts';
 import type { ServiceSpec } from '../core/model/service.ts';
-import type { DeclaredTask } from '../core/model/task.ts';
+import type { DeclaredTask, TaskSchedule } from '../core/model/task.ts';
 import type { ChildView } from '../core/model/views.ts';
 import { clustersWithOwnServices } from '../core/orchestrator/child-formations.ts';
-import type { NextStart } from '../core/orchestrator/task-schedules.ts';
 import type { Clock } from '../ports/clock.ts';
 import { certificateProblems } from './certificate-check.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
@@ -23,7 +23,8 @@ export interface RequestCheckerComponents {
   readonly driver: OrchestratorDriver;
   readonly clock: Clock;
   readonly children: () => readonly ChildView[];
-  readonly nextStart: NextStart;
+  /** Null: the schedule has a start after this time. */
+  readonly scheduleProblem: (schedule: TaskSchedule, nowMs: number) => ErrorDetail | null;
   readonly artifacts: ArtifactChecker;
   /** Null while this replica does not hold the key of the voters. */
   readonly cipher: () => SecretCipher | null;
@@ -106,15 +107,9 @@ export class RequestChecker {
   }
 
   #checkSchedule({ schedule }: DeclaredTask): Result<RequestOutcome, RequestRefusal> | null {
-    const { clock, nextStart } = this.#components;
-    if (!schedule || nextStart(schedule, clock.nowMs()) !== null) return null;
-    const { cron, timeZone } = schedule;
-    const message = `"${cron}" in ${timeZone} never comes; expected for example "0 3 * * *" in Europe/Rome`;
-    return refused({
-      code: 'invalid_manifest',
-      what: '',
-      details: [{ field: 'spec.schedule', message }],
-    });
+    const { clock, scheduleProblem } = this.#components;
+    const problem = schedule && scheduleProblem(schedule, clock.nowMs());
+    return problem ? refused({ code: 'invalid_manifest', what: '', details: [problem] }) : null;
   }
 
   /** Only the users of a cluster know what their services are for. */

@@ -1,6 +1,6 @@
 /** Connects what the API reads and writes with a running replica. */
 import { Readable } from 'node:stream';
-import { nextStart } from '../adapters/cron/next-start.ts';
+import { scheduleProblem } from '../adapters/cron/schedule-problem.ts';
 import type { UplinkCounters } from '../adapters/mqtt/payload.ts';
 import { authenticate } from '../adapters/tls/token-secret.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
@@ -57,7 +57,7 @@ export function createBackend(
   let metrics: Metrics | null = null;
   const backend: OrchestratorBackend = new OrchestratorBackend(
     {
-      ...{ artifacts, driver, clock, nextStart, positions },
+      ...{ artifacts, driver, clock, scheduleProblem, positions },
       dialChild: (child) => dialChild(components, child),
       readLogs: (connection, instance, options, node) =>
         readInstanceLogs(clock, connection, instance, options, node),
