@@ -279,7 +279,10 @@ export class OrchestratorBackend {
   }
 
   deleteVolume(owner: string, name: string): Promise<RequestOutcome> {
-    return deleteVolume(this.#components, owner, name);
+    return deleteVolume(this.#components, owner, name, (child) => {
+      const view = this.child(child);
+      return view !== null && isConnected(view);
+    });
   }
 
   events(afterSequence: number): readonly EventView[] {

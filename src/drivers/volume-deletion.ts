@@ -1,6 +1,10 @@
-/** Deletes volumes: first the data, on the nodes that keep it, then what the orchestrator knows. */
+/**
+ * Deletes a volume in three steps: marks its record, deletes the data at the child, and deletes the
+ * record. After a failure the mark stays, so no instance starts with a part of the data, and the
+ * same request finishes the deletion.
+ */
 import { CodedError } from '../core/model/errors.ts';
-import type { RequestOutcome } from '../core/model/requests.ts';
+import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
 import { ownerInCluster } from '../core/model/volume.ts';
 import { whyKept } from '../core/orchestrator/volume-requests.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
@@ -19,6 +23,7 @@ export async function deleteVolume(
   { deleteVolumeAt, driver }: VolumeDeletionComponents,
   owner: string,
   name: string,
+  isReachable: (child: string) => boolean,
 ): Promise<RequestOutcome> {
   const { state } = driver.core;
   const sets = state.volumes.of(owner).filter(({ names }) => names.includes(name));
@@ -31,9 +36,16 @@ export async function deleteVolume(
   for (const child of children) {
     if (whyKept(state, owner, name, child) !== null) continue;
     const isCluster = state.children.get(child)?.record.kind === 'cluster';
+    // A mark cannot be taken back, so none is set if the next step has to fail.
+    if (!isReachable(child)) throw new CodedError('unavailable', `${child} is not connected`);
+    await submit(driver, { type: 'beginVolumeDeletion', owner, name, child });
     await deleteVolumeAt(child, isCluster ? ownerInCluster(owner) : owner, name);
-    const answer = await driver.submit({ type: 'deleteVolume', owner, name, child });
-    if (!answer.ok) throw new CodedError(answer.error.code, answer.error.what);
+    await submit(driver, { type: 'deleteVolume', owner, name, child });
   }
   return { effect: 'deleted', name: `${owner}/${name}` };
+}
+
+async function submit(driver: OrchestratorDriver, request: ClientRequest): Promise<void> {
+  const answer = await driver.submit(request);
+  if (!answer.ok) throw new CodedError(answer.error.code, answer.error.what);
 }

@@ -353,6 +353,7 @@ export class MemoryBackend implements Backend {
       case 'deleteObjects':
       case 'applyTopologies':
       case 'submitRuns':
+      case 'beginVolumeDeletion':
       case 'deleteVolume':
       case 'cancelRun': {
         const command = { type: 'request', request } as const;

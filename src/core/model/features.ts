@@ -148,6 +148,8 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
     case 'deleteObjects':
     case 'deleteVolume':
       return ['tasks'];
+    case 'beginVolumeDeletion':
+      return ['operations'];
     case 'labelNode':
     case 'applyTopologies':
     case 'promoteTopology':

@@ -70,6 +70,13 @@ export type ClientRequest =
   | { readonly type: 'drainChild'; readonly child: string; readonly draining: boolean }
   /** Changes labels of a node. They count more than those that it announces. */
   | { readonly type: 'labelNode'; readonly node: string; readonly labels: LabelChanges }
+  /** Keeps instances away from a volume while its child deletes the data. */
+  | {
+      readonly type: 'beginVolumeDeletion';
+      readonly owner: string;
+      readonly name: string;
+      readonly child: string;
+    }
   /**
    * Forgets a volume of which a child has deleted the data. `owner`: see `volumeOwner`.
    */

@@ -18,7 +18,15 @@ import { describeTarget, type InstanceRecord, type MigrationTarget } from './rec
 import { adoptInstance, finishService } from './services.ts';
 import type { OrchestratorState } from './state.ts';
 import { applyVerdict } from './versions.ts';
-import { claimVolumes, hasVolumes, keepVolumes, leaveVolumes, volumePlaces } from './volumes.ts';
+import {
+  claimVolumes,
+  deletingVolume,
+  hasVolumes,
+  keepVolumes,
+  leaveVolumes,
+  ownerOf,
+  volumePlaces,
+} from './volumes.ts';
 
 /**
  * How many stopped instances are remembered for each child. A child that has missed more gets its
@@ -267,7 +275,8 @@ function addToDesiredState(
   // S6, also if the state has changed since the decision.
   if (
     hasVolumes(state, instance) &&
-    volumePlaces(state, instance).userAt(child, member.record.kind)
+    (volumePlaces(state, instance).userAt(child, member.record.kind) ||
+      deletingVolume(state, ownerOf(state, instance), state.specOf(instance), child))
   ) {
     changes.capacityFreed = true;
     return;

@@ -32,7 +32,7 @@ import {
 } from './service-requests.ts';
 import type { OrchestratorState } from './state.ts';
 import { cancelRun, submitRuns } from './task-requests.ts';
-import { deleteVolume } from './volume-requests.ts';
+import { beginVolumeDeletion, deleteVolume } from './volume-requests.ts';
 
 const HANDLERS: { readonly [T in ClientRequest['type']]: RequestHandler<T> } = {
   applyService,
@@ -53,6 +53,7 @@ const HANDLERS: { readonly [T in ClientRequest['type']]: RequestHandler<T> } = {
   drainChild,
   labelNode,
   removeChild,
+  beginVolumeDeletion,
   deleteVolume,
   registerChild,
   createToken,

@@ -218,6 +218,8 @@ export interface VolumeSet {
   readonly owner: string;
   readonly child: string;
   names: readonly string[];
+  /** Those of `names` whose deletion has begun. A part of their data may be gone. */
+  deleting?: readonly string[] | undefined;
   readonly createdAtMs: number;
   /** Whether an instance has run with them. Until then, they have no data to wait for. */
   isUsed: boolean;

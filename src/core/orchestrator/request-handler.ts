@@ -1,7 +1,7 @@
 /** What the handlers of requests have in common. */
-import { refused } from '../base/result.ts';
+import { type Result, refused } from '../base/result.ts';
 import type { ErrorCode } from '../model/errors.ts';
-import type { ClientRequest } from '../model/requests.ts';
+import type { ClientRequest, RequestRefusal } from '../model/requests.ts';
 import type { Changes, RequestAnswer } from './changes.ts';
 import type { OrchestratorState } from './state.ts';
 
@@ -15,6 +15,6 @@ export type RequestHandler<T extends ClientRequest['type']> = (
   atMs: number,
 ) => RequestAnswer;
 
-export function refuseRequest(code: ErrorCode, what: string): RequestAnswer {
+export function refuseRequest(code: ErrorCode, what: string): Result<never, RequestRefusal> {
   return refused({ code, what, details: [] });
 }

@@ -5,7 +5,13 @@ import type { RefusalView } from '../model/views.ts';
 import type { Candidate } from '../placement/requirement.ts';
 import type { PlacementRequest, PlacementResult } from './placer.ts';
 import type { OrchestratorState } from './state.ts';
-import { type GivenPlace, ownerOf, refusalsOfKeepers, volumePlaces } from './volumes.ts';
+import {
+  deletingVolume,
+  type GivenPlace,
+  ownerOf,
+  refusalsOfKeepers,
+  volumePlaces,
+} from './volumes.ts';
 
 type Found = Result<PlacementResult, readonly RefusalView[]>;
 
@@ -41,16 +47,19 @@ export class VolumePlacer {
   ): Found {
     const asked = { id: request.instance, service: request.service, place: request.place };
     const { keepers, userAt } = volumePlaces(this.#state, asked, this.#given);
+    const owner = ownerOf(this.#state, asked);
     const exclude = new Map(refusing);
     for (const { kind, name } of candidates) {
       const user = userAt(name, kind);
       if (user !== null) exclude.set(name, `has ${user}, which uses the same volumes`);
+      const volume = deletingVolume(this.#state, owner, spec, name);
+      if (volume !== null)
+        exclude.set(name, `has begun to delete it; to finish: tendril delete volume ${volume}`);
     }
     const place = keepers.length > 0 ? request.place : nearPlace;
     const found = findAmong({ ...request, place }, exclude, keepers);
     if (!found.ok)
       return keepers.length > 0 ? refused(refusalsOfKeepers(keepers, found.error, spec)) : found;
-    const owner = ownerOf(this.#state, asked);
     this.#given.set(request.instance, { owner, child: found.value.child });
     return found;
   }

@@ -1,5 +1,6 @@
 /** What operators see of volumes, and how they delete them. */
-import { ok } from '../base/result.ts';
+import { ok, type Result } from '../base/result.ts';
+import type { RequestRefusal } from '../model/requests.ts';
 import type { VolumeView } from '../model/views.ts';
 import { volumeOwner } from '../model/volume.ts';
 import type { Changes } from './changes.ts';
@@ -10,24 +11,47 @@ import { assignmentOf } from './services.ts';
 import type { OrchestratorState } from './state.ts';
 import { hasVolumes, ownerOf } from './volumes.ts';
 
-/** Its child has deleted the data. */
+/** The first step, before the child deletes the data. From now on no instance gets the volume. */
+export const beginVolumeDeletion: RequestHandler<'beginVolumeDeletion'> = (
+  state,
+  request,
+  changes,
+) => {
+  const { child, name, owner } = request;
+  const sets = deletableSets(state, request);
+  if (!sets.ok) return sets;
+  for (const set of sets.value) set.deleting = [...new Set([...(set.deleting ?? []), name])];
+  changes.event(`volume/${owner}/${name}`, `is being deleted on ${child}`);
+  return ok({ effect: 'changed', name: `${owner}/${name}` });
+};
+
+/** The last step: its child has deleted the data. */
 export const deleteVolume: RequestHandler<'deleteVolume'> = (state, request, changes) => {
   const { child, name, owner } = request;
-  const sets = state.volumes
-    .of(owner)
-    .filter((set) => set.child === child && set.names.includes(name));
+  const sets = deletableSets(state, request);
+  if (!sets.ok) return sets;
   const what = `${owner}/${name}`;
-  if (sets.length === 0) return refuseRequest('not_found', `volume ${what} on ${child}`);
-  const reason = whyKept(state, owner, name, child);
-  if (reason !== null) return refuseRequest('conflict', reason);
-  for (const set of sets) {
+  for (const set of sets.value) {
     set.names = set.names.filter((one) => one !== name);
+    set.deleting &&= set.deleting.filter((one) => one !== name);
     if (set.names.length === 0) state.volumes.remove(set);
   }
   for (const service of servicesOf(state, owner)) changes.changedServices.add(service.key);
   changes.event(`volume/${what}`, `deleted on ${child}`);
   return ok({ effect: 'deleted', name: what });
 };
+
+function deletableSets(
+  state: OrchestratorState,
+  { child, name, owner }: { readonly child: string; readonly name: string; readonly owner: string },
+): Result<readonly VolumeSet[], RequestRefusal> {
+  const sets = state.volumes
+    .of(owner)
+    .filter((set) => set.child === child && set.names.includes(name));
+  if (sets.length === 0) return refuseRequest('not_found', `volume ${owner}/${name} on ${child}`);
+  const reason = whyKept(state, owner, name, child);
+  return reason === null ? ok(sets) : refuseRequest('conflict', reason);
+}
 
 /** Why the volume cannot be deleted now, for a person to read. Null: it can. */
 export function whyKept(
@@ -42,6 +66,8 @@ export function whyKept(
       .filter((one) => state.specOf(one).volumes.some((volume) => volume.name === name));
     const user = users.find((one) => one.child === child);
     if (user) return `volume ${owner}/${name} on ${child} is used by ${user.id}`;
+    // A service that was applied meanwhile waits for the end of the deletion.
+    if (state.volumes.isDeleting(owner, name, child)) continue;
     const spec = service.specs.get(service.generation);
     const placed = users.filter((one) => one.leaving === null && one.child !== null).length;
     const isComplete = placed >= service.replicas && spec && !isForEachPlace(spec);

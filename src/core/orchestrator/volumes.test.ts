@@ -147,6 +147,27 @@ test('a volume is deleted only if nothing needs it, and a removed node takes its
   expect(volumeViews(site.core.state)).toMatchObject([{ child: homeOf(site)[0] }]);
 });
 
+test('no instance starts with a volume whose deletion has begun (S6)', () => {
+  const site = siteWith();
+  const [home] = homeOf(site);
+  const volume = { owner: 'db', name: 'data', child: home };
+  const begin = { type: 'beginVolumeDeletion', ...volume } as const;
+  expect(site.request(begin)).toMatchObject({ error: { code: 'conflict' } });
+  site.request({ type: 'deleteService', name: 'db' });
+  site.obey(...NODES);
+  expect(site.request(begin)).toMatchObject({ ok: true });
+  site.request(db());
+  expect(site.view('db-2')).toMatchObject({
+    child: null,
+    reason: expect.stringContaining('to finish: tendril delete volume db/data'),
+  });
+  // The user repeats the command after a failure.
+  expect(site.request(begin)).toMatchObject({ ok: true });
+  expect(site.request({ type: 'deleteVolume', ...volume })).toMatchObject({ ok: true });
+  site.obey(...NODES);
+  expect(site.view('db-2')).toMatchObject({ state: 'RUNNING' });
+});
+
 test('a cluster keeps the volumes of its parent on their nodes, apart from its own', () => {
   const site = siteWith();
   const { spec } = assignment('db-7', { volumes: [{ name: 'data', path: 'data' }] });

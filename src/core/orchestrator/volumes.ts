@@ -34,6 +34,10 @@ export class VolumeTable {
     return this.of(owner).findLast((set) => set.child === child);
   }
 
+  isDeleting(owner: string, name: string, child: string): boolean {
+    return this.of(owner).some((set) => set.child === child && set.deleting?.includes(name));
+  }
+
   /** Adds the set, or makes it the last one. */
   put(set: VolumeSet): void {
     this.remove(set);
@@ -124,6 +128,17 @@ export function unusedVolumes(
   if (instance.child === null || !hasVolumes(state, instance)) return [];
   const sets = state.volumes.of(ownerOf(state, instance));
   return sets.filter(({ child, isUsed }) => child === instance.child && !isUsed);
+}
+
+/** A volume of `spec` whose deletion has begun at the child, as `db/data`. Null: there is none. */
+export function deletingVolume(
+  state: OrchestratorState,
+  owner: string,
+  { volumes }: ServiceSpec,
+  child: string,
+): string | null {
+  const volume = volumes.find(({ name }) => state.volumes.isDeleting(owner, name, child));
+  return volume ? `${owner}/${volume.name}` : null;
 }
 
 export interface VolumePlaces {
