@@ -212,12 +212,6 @@ export const runsQuerySchema = z.strictObject({
 export const runQuerySchema = z.strictObject({ waitMs: z.optional(integerText(30_000)) });
 
 export const instancesQuerySchema = z.strictObject({ service: z.optional(readNameSchema) });
-export const logsQuerySchema = z.strictObject({
-  follow: z.optional(flag),
-  tail: z.optional(integerText(1_000_000)),
-  /** Of an ended task: the path to its node. */
-  node: z.optional(z.string().check(z.maxLength(1024))),
-});
 export const nodesQuerySchema = z.strictObject({
   recursive: z.optional(flag),
   /** Time limit for the answers of clusters. */

@@ -3,15 +3,13 @@
  * that was replaced, or a typing error.
  */
 
+import { limits } from '../core/base/limits.ts';
 import { nearest } from '../core/base/nearest.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
 import { HintedError } from './hinted-error.ts';
 import { KINDS, pluralOf } from './kinds.ts';
-
-/** Decision records that are searched for an instance that no longer exists. */
-const DECISIONS_READ = 500;
 
 /** Returns the error with an explanation, or unchanged if there is none. */
 export async function explainMissing(client: ApiClient, error: unknown): Promise<unknown> {
@@ -77,7 +75,7 @@ function meant(paths: readonly string[], name: string): string | null {
 
 /** Says that an instance no longer exists, and which one replaced it. null: it never existed. */
 export async function fateOf(client: ApiClient, id: string): Promise<string | null> {
-  const decisions = await client.decisions(DECISIONS_READ);
+  const decisions = await client.decisions(limits.decisionRecords);
   if (!decisions.some(({ instance, replaces }) => instance === id || replaces === id)) return null;
   const present = new Set((await client.instances()).map((instance) => instance.id));
   if (present.has(id)) return null;

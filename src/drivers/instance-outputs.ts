@@ -1,13 +1,19 @@
 /** Finds the child that has the output of an instance or a task, and reads it from there. */
-import type { Duplex, Readable } from 'node:stream';
+import { type Duplex, Readable } from 'node:stream';
+import { sleep } from '../async/sleep.ts';
 import { limits } from '../core/base/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
+import { hasFeature } from '../core/model/features.ts';
+import type { InstanceRecord } from '../core/orchestrator/records.ts';
 import { parentKey } from '../core/orchestrator/services.ts';
 import { instanceToRead } from '../core/orchestrator/views.ts';
 import { outputOn, taskToRead } from '../core/tasks/run-views.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { LogQuery } from '../ports/runtime.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
+
+/** While a user follows an instance that has no copy, the state is checked this often. */
+const NEXT_COPY_POLL_MS = 250;
 
 export interface InstanceOutputsComponents {
   readonly clock: Clock;
@@ -48,7 +54,43 @@ export class InstanceOutputs {
     if (!instance) return this.#removedLogs(id, options);
     if (instance.child === null)
       throw new CodedError('unavailable', `${instance.id} has not been placed yet`);
-    return this.#logsOf(instance.child, instance.id, options);
+    const logs = await this.#logsOf(instance.child, instance.id, options);
+    const isOfParent = instance.id !== id;
+    return isOfParent && options.follow
+      ? Readable.from(this.#followCopies(instance, logs, options))
+      : logs;
+  }
+
+  /**
+   * A cluster moves and updates the copies of an instance of its parent, and the parent keeps its
+   * id. So the output continues with the next copy.
+   */
+  async *#followCopies(
+    first: InstanceRecord,
+    logs: Readable,
+    options: LogQuery,
+  ): AsyncGenerator<Uint8Array> {
+    yield* logs;
+    let copy = await this.#nextCopy(first, options.signal);
+    for (; copy?.child; copy = await this.#nextCopy(copy, options.signal))
+      yield* await this.#logsOf(copy.child, copy.id, { ...options, tailLines: undefined });
+  }
+
+  /** Resolves when a node has the next copy. Null: there will be none. */
+  async #nextCopy(ended: InstanceRecord, signal: AbortSignal): Promise<InstanceRecord | null> {
+    const { clock, driver } = this.#components;
+    while (!signal.aborted) {
+      const { observations, state } = driver.core.viewContext(clock.nowMs());
+      if (state.services.get(ended.service)?.deleting !== false) break;
+      // With a copy on each node, the output stays with its node.
+      const copy = state
+        .instancesOf(ended.service)
+        .find(({ leaving, lost, place }) => leaving === null && !lost && place === ended.place);
+      if (copy?.id === ended.id) break;
+      if (copy && observations.reportOf(copy)) return copy;
+      await sleep(clock, NEXT_COPY_POLL_MS, signal);
+    }
+    return null;
   }
 
   async #logsOf(
@@ -57,12 +99,17 @@ export class InstanceOutputs {
     options: LogQuery,
     node?: string,
   ): Promise<Readable> {
-    const { dialChild, readLogs, readLocalLogs } = this.#components;
+    const { clock, dialChild, driver, readLogs, readLocalLogs } = this.#components;
     if (child === this.#localNode && readLocalLogs) return readLocalLogs(instance, options);
+    const link = driver.core.viewContext(clock.nowMs()).observations.children.get(child);
+    // An earlier release would ignore these options, and return other lines.
+    const isNew = options.previous || options.timestamps || options.sinceMs !== undefined;
+    if (isNew && link?.session && !hasFeature(link.software, 'operations'))
+      throw tooOldForLogs(child);
     return readLogs(await dialChild(child), instance, options, node);
   }
 
-  /** The node of an instance keeps its last output for a while after it was removed. */
+  /** The node of an instance keeps its last output for a day after it was removed. */
   async #removedLogs(id: string, options: LogQuery): Promise<Readable> {
     const placed = this.#components.driver.core.state.decisions
       .list(limits.decisionRecords)
@@ -72,6 +119,15 @@ export class InstanceOutputs {
     } catch (error) {
       if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
     }
-    throw new CodedError('not_found', `instance ${id}`);
+    if (!placed) throw new CodedError('not_found', `instance ${id}`);
+    const message = 'it has written nothing, or its node has deleted the output after a day';
+    throw new CodedError('not_found', `the output of ${id}`, [{ field: '', message }]);
   }
+}
+
+export function tooOldForLogs(child: string): CodedError {
+  return new CodedError(
+    'conflict',
+    `${child} runs a release without --since, --timestamps and --previous; upgrade it, or omit them`,
+  );
 }

@@ -111,8 +111,7 @@ export class InstanceRunner {
     const { networks, runtimes, secrets, starts } = this.#components;
     const { id, runtime } = effect;
     await this.#stop(effect);
-    const { bytes } = await output.read(runtimes.get(runtime), id);
-    await removedOutputs.keep(id, bytes);
+    await removedOutputs.keep(id, await output.readToKeep(runtimes.get(runtime), id));
     secrets.removeFiles(id);
     await retries.untilDone(`removing ${id}`, () => runtimes.get(runtime).remove(id));
     objects.remove(id);

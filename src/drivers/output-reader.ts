@@ -5,7 +5,7 @@
  */
 import { limits } from '../core/base/limits.ts';
 import type { Clock } from '../ports/clock.ts';
-import type { Runtime } from '../ports/runtime.ts';
+import type { LogQuery, Runtime } from '../ports/runtime.ts';
 import { OutputTail } from './output-tail.ts';
 
 /** Usually more than `limits.outputTailBytes`. */
@@ -47,11 +47,39 @@ export class OutputReader {
 
   async read(runtime: Runtime, id: string): Promise<OutputTail> {
     const tail = new OutputTail();
+    await this.#readInTime(runtime, id, { tailLines: READ_LINES }, (chunk) => tail.add(chunk));
+    return tail;
+  }
+
+  /** The last lines with their times, to keep them after the removal of the instance. */
+  async readToKeep(runtime: Pick<Runtime, 'logs'>, id: string): Promise<Uint8Array> {
+    const maxBytes = limits.removedOutputBytes;
+    const chunks: Uint8Array[] = [];
+    let bytes = 0;
+    const query = { tailLines: limits.removedOutputLines, timestamps: true };
+    await this.#readInTime(runtime, id, query, (chunk) => {
+      chunks.push(chunk);
+      bytes += chunk.length;
+      while (bytes - (chunks[0]?.length ?? 0) > maxBytes) bytes -= chunks.shift()?.length ?? 0;
+    });
+    const output = Buffer.concat(chunks);
+    if (bytes <= maxBytes) return output;
+    // A line without its beginning has no time.
+    const cut = output.indexOf('\n', bytes - maxBytes - 1);
+    return output.subarray(cut < 0 ? bytes : cut + 1);
+  }
+
+  async #readInTime(
+    runtime: Pick<Runtime, 'logs'>,
+    id: string,
+    selection: Pick<LogQuery, 'tailLines' | 'timestamps'>,
+    add: (chunk: Uint8Array) => void,
+  ): Promise<void> {
     const abort = new AbortController();
     const { signal } = abort;
     const read = async (): Promise<void> => {
-      const query = { follow: false, tailLines: READ_LINES, signal };
-      for await (const chunk of runtime.logs(id, query)) tail.add(chunk);
+      for await (const chunk of runtime.logs(id, { ...selection, follow: false, signal }))
+        add(chunk);
     };
     let cancelTimer = () => {};
     const isLate = new Promise<void>((resolve) => {
@@ -63,6 +91,5 @@ export class OutputReader {
     // The runtime does not know an instance that never started.
     await Promise.race([read().catch(() => undefined), isLate]);
     cancelTimer();
-    return tail;
   }
 }

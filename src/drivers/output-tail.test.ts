@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { limits } from '../core/base/limits.ts';
-import { lastLines, OutputTail } from './output-tail.ts';
+import { OutputTail } from './output-tail.ts';
 
 test.each([
   ['nothing', '', ''],
@@ -45,17 +45,6 @@ test('only the end of an output is in memory', () => {
   const tail = new OutputTail();
   for (const chunk of ['0'.repeat(limits.outputTailBytes + 10), 'ab', 'c'])
     tail.add(Buffer.from(chunk));
-  const text = Buffer.from(tail.bytes).toString();
+  const text = tail.endWithout([], 2 * limits.outputTailBytes);
   expect([text.length, text.slice(-4)]).toEqual([limits.outputTailBytes, '0abc']);
-});
-
-test.each([
-  ['a\nb\nc\n', 2, 'b\nc\n'],
-  ['a\nb\nc', 2, 'b\nc'],
-  ['\n\n', 1, '\n'],
-  ['\n\n', 3, '\n\n'],
-  ['a\n', 0, ''],
-  ['a\nb', undefined, 'a\nb'],
-])('the last lines of %j: %s', (output, count, lines) => {
-  expect(Buffer.from(lastLines(Buffer.from(output), count)).toString()).toBe(lines);
 });

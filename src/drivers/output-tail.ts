@@ -6,12 +6,8 @@ import { hideValues } from '../core/model/secrets.ts';
 const DETAIL = /^(\s|[\^}\])]|Node\.js v\d)/;
 
 export class OutputTail {
-  #bytes: Buffer = Buffer.alloc(0);
-
   /** The last `limits.outputTailBytes` of what was added. */
-  get bytes(): Uint8Array {
-    return this.#bytes;
-  }
+  #bytes: Buffer = Buffer.alloc(0);
 
   add(chunk: Uint8Array): void {
     const joined = Buffer.concat([this.#bytes, chunk.subarray(-limits.outputTailBytes)]);
@@ -35,16 +31,4 @@ export class OutputTail {
     const line = written.findLast((one) => !DETAIL.test(one)) ?? written.at(-1) ?? '';
     return hideValues(line.trim(), secrets, limits.outputLineLength);
   }
-}
-
-const NEWLINE = 0x0a;
-
-/** undefined: the whole output. */
-export function lastLines(output: Uint8Array, count: number | undefined): Uint8Array {
-  if (count === undefined) return output;
-  let from = output.length;
-  // A newline at the very end closes the last line; it does not begin another.
-  for (let left = count; left > 0 && from > 0; left -= 1)
-    from = from === 1 ? 0 : output.lastIndexOf(NEWLINE, from - 2) + 1;
-  return output.subarray(from);
 }

@@ -11,7 +11,7 @@
  *  R4. `stop` sends SIGTERM, waits for the grace period, then sends SIGKILL. It resolves when no
  *      process of the instance runs any more, and at once for an unknown id.
  *  R5. The output of an instance is kept up to `limits.instanceLogBytes`, also while this program
- *      does not run.
+ *      does not run. While this program runs, the time of a line is at most about a second late.
  *  R6. Expected failures, such as a missing command or image, reject with a `CodedError`. A failed
  *      start leaves no process behind.
  *  R7. `closedPorts` makes no connection to the instance. If it cannot see the ports, it reports
@@ -135,6 +135,12 @@ export interface LogQuery {
   readonly follow: boolean;
   /** The number of last lines; undefined: the whole output. */
   readonly tailLines?: number | undefined;
+  /** Only lines that were written at this time or later. */
+  readonly sinceMs?: number | undefined;
+  /** Each line begins with its time (src/formats/timed-lines.ts). */
+  readonly timestamps?: boolean | undefined;
+  /** Only the output of runs that have ended. Never together with `follow`. */
+  readonly previous?: boolean | undefined;
   readonly signal: AbortSignal;
   /**
    * Aborts when the program has ended for good. Then `follow` ends too, after the last output.

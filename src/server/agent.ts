@@ -34,7 +34,6 @@ import { AgentDriver } from '../drivers/agent-driver.ts';
 import type { OpenArtifacts } from '../drivers/artifact-loader.ts';
 import { HostCertificates } from '../drivers/host-certificates.ts';
 import type { ObjectSocketSupport } from '../drivers/object-sockets.ts';
-import { lastLines } from '../drivers/output-tail.ts';
 import type { ParentLinkComponents } from '../drivers/parent-link.ts';
 import type { ServiceProxySupport } from '../drivers/service-proxy.ts';
 import type { TaskSupport } from '../drivers/task-loader.ts';
@@ -47,6 +46,7 @@ import type { Detection, LogQuery, Runtime } from '../ports/runtime.ts';
 import type { Store } from '../ports/store.ts';
 import { AgentConnections, type OpenConnections } from './agent-connections.ts';
 import type { RequestParent } from './membership.ts';
+import { NodeLogs } from './node-logs.ts';
 import { ownAddress } from './own-address.ts';
 import type { Profile } from './profile.ts';
 import { quietLogger } from './quiet-logger.ts';
@@ -112,7 +112,7 @@ export async function startAgent(
   );
   for (const warning of warningsOf(detections)) logger.warn({}, warning);
   const available = detections.flatMap((runtime) => (runtime.available ? runtime.name : []));
-  const removedOutputs = new FileRemovedOutputs(join(settings.machine.directory, 'removed'));
+  const removedOutputs = new FileRemovedOutputs(clock, join(settings.machine.directory, 'removed'));
   const connections = new AgentConnections(components, {
     agent: () => driver.core,
     certificates: new HostCertificates((sealed) => openText(settings.keyPem, sealed)),
@@ -130,22 +130,16 @@ export async function startAgent(
     await connections.start();
   } catch (error) {
     cleaner.close();
+    await removedOutputs.close();
     await driver.close().catch(() => undefined);
     throw error;
   }
   const debug = async () =>
     new (await import('./node-debugger.ts')).NodeDebugger({ clock, driver, logger });
+  const logs = new NodeLogs({ agent: driver, clock, removedOutputs });
   return {
     runtimes: detections,
-    readLogs: (id, query) => {
-      const ofTask = driver.tasks.logs(id, query);
-      if (ofTask !== null) return emptyIfMissing(ofTask);
-      const runtime = driver.core.runtimeOf(id);
-      if (runtime !== undefined) return emptyIfMissing(driver.runtime(runtime).logs(id, query));
-      const removed = removedOutputs.read(id);
-      if (removed === null) throw new CodedError('not_found', `instance ${id}`);
-      return endOf(removed, query);
-    },
+    readLogs: (id, query) => logs.read(id, query),
     readBlob: (blob, from) => driver.artifacts.read(blob, from),
     fetchBlob: (blob) => driver.artifacts.fetch(blob),
     removeVolume: (owner, name) => driver.removeVolume(owner, name),
@@ -155,14 +149,12 @@ export async function startAgent(
     connections: () => connections.views(),
     stop: async () => {
       cleaner.close();
+      logs.close();
+      await removedOutputs.close();
       await driver.close();
       await connections.stop();
     },
   };
-}
-
-async function* endOf(removed: Uint8Array, { tailLines }: LogQuery): AsyncGenerator<Uint8Array> {
-  yield lastLines(removed, tailLines);
 }
 
 async function createDriver(
@@ -309,15 +301,6 @@ async function openProbe(logger: Logger): Promise<LatencyProbe> {
 /** Without duplicates: several runtimes may have the same warning. */
 export function warningsOf(runtimes: RunningAgent['runtimes']): readonly string[] {
   return [...new Set(runtimes.flatMap(({ warning }) => warning ?? []))];
-}
-
-/** A runtime does not know an instance that has never started. Its output is empty. */
-export async function* emptyIfMissing(logs: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  try {
-    yield* logs;
-  } catch (error) {
-    if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
-  }
 }
 
 /** Answers the parent's requests for output and files, over connections that this node dials. */

@@ -2,7 +2,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { callChild } from '../api/child-api.ts';
-import { CodedError } from '../core/model/errors.ts';
+import { CodedError, ERRORS } from '../core/model/errors.ts';
+import { logsPath } from '../core/model/log-options.ts';
+import { tooOldForLogs } from '../drivers/instance-outputs.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { LogQuery } from '../ports/runtime.ts';
 
@@ -11,7 +13,8 @@ const ANSWER_TIMEOUT_MS = 30_000;
 
 /**
  * `connection` was dialled by the child. `node`: the path from the child to the node that has the
- * output, if the child cannot know it. Throws `not_found`, `unavailable`, `unreachable`.
+ * output, if the child cannot know it. Throws `not_found`, `conflict`, `unavailable` and
+ * `unreachable`.
  */
 export async function readInstanceLogs(
   clock: Clock,
@@ -20,17 +23,13 @@ export async function readInstanceLogs(
   options: LogQuery,
   node?: string,
 ): Promise<IncomingMessage> {
-  const query = new URLSearchParams({
-    follow: String(options.follow),
-    ...(options.tailLines === undefined ? {} : { tail: String(options.tailLines) }),
-    ...(node === undefined ? {} : { node }),
-  });
-  const path = `/v1/instances/${instance}/logs?${query}`;
+  const path = logsPath(instance, { ...options, tail: options.tailLines, node });
   const cancelTimer = clock.startTimer(ANSWER_TIMEOUT_MS, () => connection.destroy());
   const call = { child: 'its node', method: 'GET', path, signal: options.signal };
   const answer = await callChild(() => Promise.resolve(connection), call).finally(cancelTimer);
   if (answer.statusCode === 200) return answer;
   connection.destroy();
+  if (answer.statusCode === ERRORS.conflict.status) throw tooOldForLogs(`the node of ${instance}`);
   throw new CodedError(
     answer.statusCode === 404 ? 'not_found' : 'unavailable',
     `the output of ${instance}`,

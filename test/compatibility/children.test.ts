@@ -30,6 +30,11 @@ test.each([
           async () => (await deployment.output('root', id)) === 'hello\n',
           5_000,
         );
+      // Each way has a process of the previous release, which must not ignore the option.
+      for (const { id } of two)
+        await expect(
+          deployment.api('root').logs(id, { follow: false, timestamps: true }).next(),
+        ).rejects.toThrow(/release without --since|request is not valid/);
       const processes = deployment.instanceProcesses();
 
       await deployment.api('root').scale('web', 4);

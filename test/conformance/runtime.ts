@@ -251,6 +251,24 @@ export function runtimeConformance(
       expect((await followed).length).toBeGreaterThanOrEqual(0);
     });
 
+    it('R5: knows the times of lines, and the end of the previous run', async () => {
+      await node.start('tick-1', fixture.programs.tick());
+      await node.linesUntil('tick-1', (line) => line === 'tick 3');
+      expect(await node.lines('tick-1', { previous: true })).toEqual([]);
+      await node.runtime.stop('tick-1', 0);
+      const sinceMs = Date.now();
+      const first = await node.lines('tick-1', { previous: true });
+      expect(first.slice(0, 2)).toEqual(['tick 1', 'tick 2']);
+      await node.start('tick-1', fixture.programs.tick());
+      const query = { sinceMs, timestamps: true };
+      const timed = await node.linesUntil('tick-1', (line) => line.endsWith('Z tick 4'), query);
+      expect(timed.map((line) => line.slice(25))).toEqual([1, 2, 3, 4].map((n) => `tick ${n}`));
+      for (const atMs of timed.map((line) => Date.parse(line.slice(0, 24))))
+        expect([atMs >= sinceMs, atMs <= Date.now()]).toEqual([true, true]);
+      expect(await node.lines('tick-1', { previous: true })).toEqual(first);
+      expect(await node.lines('tick-1', { previous: true, tailLines: 1 })).toEqual(first.slice(-1));
+    });
+
     it('R5: keeps a bounded amount, the newest', async () => {
       await node.start('flood-1', fixture.programs.flood(3 * limits.instanceLogBytes));
       await until(

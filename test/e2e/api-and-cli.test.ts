@@ -2,8 +2,6 @@
  * The public API and the command line over a deployment of three levels: real processes, each
  * command one of its own.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -11,7 +9,7 @@ import { type Context, loadConfig } from '../../src/cli/context/config-file.ts';
 import { INSTANCE_STATES } from '../../src/core/model/instance-state.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { rawRequest } from '../rig/raw-request.ts';
-import { PROGRAM } from '../rig/tendril-process.ts';
+import { startCommand } from '../rig/running-command.ts';
 
 let site: Deployment;
 let context: Context;
@@ -34,34 +32,7 @@ function get(path: string) {
   return rawRequest(`${context.server}${path}`, { caPem: context.caPem, token: context.token });
 }
 
-/** A command that runs until it is interrupted. */
-function follow(...words: string[]) {
-  const child = spawn(process.execPath, [PROGRAM, '--context', 'root', ...words], {
-    env: site.env,
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  const said = { stdout: '', stderr: '' };
-  for (const name of ['stdout', 'stderr'] as const)
-    child[name].setEncoding('utf8').on('data', (text: string) => {
-      said[name] += text;
-    });
-  const ended = once(child, 'exit').then(([code]) => code as number | null);
-  return {
-    said,
-    ended,
-    says: (what: string | RegExp, boundMs = 10_000) =>
-      site.until(
-        `${words.join(' ')} says ${what}`,
-        () => (typeof what === 'string' ? said.stdout.includes(what) : what.test(said.stdout)),
-        boundMs,
-      ),
-    /** Ctrl-C. */
-    interrupt: () => {
-      child.kill('SIGINT');
-      return ended;
-    },
-  };
-}
+const follow = (...words: string[]) => startCommand(site, '--context', 'root', ...words);
 
 function manifest(name: string, change = ''): string {
   return `apiVersion: tendril/v1

@@ -151,6 +151,8 @@ spec:
   const { stdout, exitCode } = await followed;
   expect(exitCode).toBe(0);
   expect(stdout.match(/hello edge at 8080/g)).toHaveLength(2);
+  const kept = await site.cli('--context', 'root', 'logs', instance.id, '--timestamps');
+  expect(kept.stdout.match(/^[\d:.T-]{23}Z hello edge at 8080$/gm)).toHaveLength(2);
 });
 
 test('a container has its secrets in a folder that it cannot change', async () => {

@@ -47,7 +47,7 @@ import {
 import { ContainerCreator } from './container-creator.ts';
 import { runs, startRefusal } from './container-exit.ts';
 import { ContainerFiles } from './container-files.ts';
-import { type ContainerInstance, ContainerInstances, toSeconds } from './container-instances.ts';
+import { type ContainerInstance, ContainerInstances } from './container-instances.ts';
 import { closedPortsOf, type ListeningPorts, listeningProcessOf } from './container-ports.ts';
 import { EngineApi, type EngineInfo } from './engine-api.ts';
 import { EngineExecs } from './engine-execs.ts';
@@ -282,44 +282,13 @@ export class ContainerRuntime implements Runtime {
   }
 
   async *logs(id: string, query: LogQuery): AsyncGenerator<Uint8Array> {
-    const done = new AbortController();
-    const signal = AbortSignal.any([query.signal, done.signal]);
-    const isOver = AbortSignal.any([signal, ...(query.ended ? [query.ended] : [])]);
-    let tailLines = query.tailLines;
-    let since: string | undefined;
-    let containerId: string | undefined;
-    try {
-      for (;;) {
-        const change = this.#queue.nextChange(id, isOver);
-        await this.#reachEngine();
-        const container = await this.#engine.inspectContainer(containerName(this.#node, id));
-        if (container === null && containerId === undefined)
-          throw new CodedError('not_found', `instance ${id}`);
-        if (container === null) return;
-        // A new container is read from its beginning, the same container from where reading ended.
-        if (container.Id !== containerId) since = undefined;
-        containerId = container.Id;
-        const endedBefore = this.#instances.get(id)?.endedAt;
-        const output = await this.#engine.containerLogs(containerId, {
-          follow: query.follow,
-          tailLines,
-          since,
-          signal,
-        });
-        if (output !== null) yield* output;
-        if (!query.follow) return;
-        tailLines = undefined;
-        const readUntil = toSeconds(this.#clock.nowMs());
-        await change;
-        if (isOver.aborted) return;
-        const endedAt = this.#instances.get(id)?.endedAt;
-        since = endedAt === endedBefore ? readUntil : endedAt;
-      }
-    } catch (error) {
-      if (!signal.aborted) throw error;
-    } finally {
-      done.abort();
-    }
+    const { readContainerLogs } = await import('./container-logs.ts');
+    const inspect = async () => {
+      await this.#reachEngine();
+      return this.#engine.inspectContainer(containerName(this.#node, id));
+    };
+    const own = { engine: this.#engine, instances: this.#instances, queue: this.#queue };
+    yield* readContainerLogs({ ...own, clock: this.#clock, inspect }, id, query);
   }
 
   async close(): Promise<void> {

@@ -36,7 +36,7 @@ import {
   versionSchema,
 } from './engine-schemas.ts';
 import { chooseVersion, type EngineVersion } from './engine-version.ts';
-import { LogFrames } from './log-frames.ts';
+import { LogFrames, timedPayloadOf } from './log-frames.ts';
 import { type TarFile, tarOf } from './tar.ts';
 
 export interface EngineInfo {
@@ -72,6 +72,7 @@ export interface EngineLogQuery {
   readonly tailLines?: number | undefined;
   /** Only output since this time: seconds since the epoch with decimals. */
   readonly since?: string | undefined;
+  readonly timestamps?: boolean | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -250,12 +251,14 @@ export class EngineApi {
         stdout: 'true',
         stderr: 'true',
         follow: String(query.follow),
+        timestamps: String(query.timestamps === true),
         tail: query.tailLines === undefined ? 'all' : String(query.tailLines),
         ...(query.since === undefined ? {} : { since: query.since }),
       },
       signal: query.signal,
     });
-    if (response.statusCode === 200) return payloadOf(response);
+    const read = query.timestamps ? timedPayloadOf : payloadOf;
+    if (response.statusCode === 200) return read(response);
     const reply = await readRefusal(response);
     // 409: it is being removed.
     if (reply.status === 404 || reply.status === 409) return null;

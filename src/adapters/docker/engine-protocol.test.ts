@@ -1,4 +1,5 @@
 /** Tests the parts of the protocol that need no engine. */
+import { Readable } from 'node:stream';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import * as z from 'zod/mini';
@@ -6,7 +7,7 @@ import { containerExit, startRefusal } from './container-exit.ts';
 import { jsonLines } from './engine-http.ts';
 import { engineSocketPath } from './engine-socket.ts';
 import { parseImageReference } from './image-reference.ts';
-import { LogFrames } from './log-frames.ts';
+import { LogFrames, timedPayloadOf } from './log-frames.ts';
 
 test.each([
   ['busybox', 'busybox', 'latest', null],
@@ -80,6 +81,24 @@ test('merges the frames of both streams, in chunks of any size', () => {
         expect(Buffer.concat(seen)).toEqual(Buffer.concat(frames.map(([, content]) => content)));
       },
     ),
+  );
+});
+
+test('gives each line one time, also if it has several frames', async () => {
+  const frames = [
+    '2026-03-01T12:00:00.123456789Z long ',
+    '2026-03-01T12:00:00.200000000Z line\n',
+    '2026-03-01T13:00:01+01:00 from Podman\n',
+  ].map((text) => Buffer.from([1, 0, 0, 0, 0, 0, 0, text.length, ...Buffer.from(text)]));
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.nat()), async (cuts) => {
+      let text = '';
+      for await (const bytes of timedPayloadOf(Readable.from(cut(Buffer.concat(frames), cuts))))
+        text += Buffer.from(bytes);
+      expect(text).toBe(
+        '2026-03-01T12:00:00.123Z long line\n2026-03-01T12:00:01.000Z from Podman\n',
+      );
+    }),
   );
 });
 

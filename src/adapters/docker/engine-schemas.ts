@@ -39,6 +39,7 @@ export const containerSchema = z.looseObject({
     ExitCode: z.int(),
     OOMKilled: z._default(z.boolean(), false),
     Error: z._default(text, ''),
+    StartedAt: z._default(text, ''),
     FinishedAt: z._default(text, ''),
     Pid: z._default(z.int(), 0),
   }),

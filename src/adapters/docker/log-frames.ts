@@ -3,8 +3,11 @@
  * one byte for the stream, three zero bytes, the payload's length in four bytes (big endian), the
  * payload (Docker Engine API, "Attach to a container", stream format).
  */
+import { formatTimestamp } from '../../formats/timed-lines.ts';
+
 const HEADER_BYTES = 8;
 const STDERR = 2;
+const NEWLINE = 0x0a;
 
 /** Buffers no more than a header, so a frame may have any length. */
 export class LogFrames {
@@ -15,6 +18,11 @@ export class LogFrames {
   /** Whether the last payload belongs to stderr. */
   get isStderr(): boolean {
     return this.#header[0] === STDERR;
+  }
+
+  /** Whether the part that `payload` has yielded last completes a frame. */
+  get isAtFrameEnd(): boolean {
+    return this.#payloadLeft === 0;
   }
 
   /** Returns the payload in `chunk`, which may begin and end anywhere in a frame. */
@@ -41,5 +49,30 @@ export class LogFrames {
         this.#headerBytes = 0;
       }
     }
+  }
+}
+
+/**
+ * Reads output that was requested with `timestamps`. The engine puts a time before each frame, also
+ * within a long line, and Docker and Podman write it in different forms. Here each line gets one.
+ */
+export async function* timedPayloadOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Uint8Array> {
+  const frames = new LogFrames();
+  let parts: Uint8Array[] = [];
+  let isAtLineStart = true;
+  for await (const chunk of chunks) {
+    const output: Uint8Array[] = [];
+    for (const part of frames.payload(chunk)) {
+      parts.push(part);
+      if (!frames.isAtFrameEnd) continue;
+      const frame = Buffer.concat(parts);
+      parts = [];
+      const start = frame.indexOf(' ') + 1;
+      const atMs = Date.parse(frame.toString('latin1', 0, start - 1));
+      if (isAtLineStart) output.push(formatTimestamp(atMs || 0));
+      output.push(frame.subarray(start));
+      isAtLineStart = frame.at(-1) === NEWLINE;
+    }
+    if (output.length > 0) yield Buffer.concat(output);
   }
 }

@@ -3,33 +3,64 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { limits } from '../../core/base/limits.ts';
+import { VirtualClock } from '../memory/clock.ts';
 import { FileRemovedOutputs } from './removed-outputs.ts';
 
 let directory: string;
+let clock: VirtualClock;
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'tendril-outputs-'));
+  clock = new VirtualClock();
 });
 afterEach(() => rm(directory, { recursive: true }));
 
-it('keeps the output of the last removed instances, also after a restart', async () => {
-  const path = join(directory, 'removed');
-  const count = limits.removedOutputs + 1;
-  for (let number = 1; number <= count; number += 1) {
-    await new FileRemovedOutputs(path).keep(`web-${number}`, Buffer.from(`bye ${number}`));
-    await utimes(join(path, `web-${number}.log`), number, number);
-  }
-  const outputs = new FileRemovedOutputs(path);
-  expect(await readdir(path)).toHaveLength(limits.removedOutputs);
-  expect(Buffer.from(outputs.read(`web-${count}`) ?? []).toString()).toBe(`bye ${count}`);
-  expect(outputs.read('web-1')).toBeNull();
+const BYE = Buffer.from('bye');
+
+it.each([
+  ['number', limits.removedOutputs, BYE],
+  [
+    'size',
+    limits.removedOutputsBytes / limits.removedOutputBytes,
+    Buffer.alloc(limits.removedOutputBytes),
+  ],
+])('removes the oldest outputs above their %s', async (_, count, output) => {
+  const outputs = new FileRemovedOutputs(clock, directory);
+  for (let number = 0; number <= count; number += 1) await outputs.keep(`web-${number}`, output);
+  expect(await readdir(directory)).toHaveLength(count);
+  expect(outputs.read(`web-${count}`)?.length).toBe(output.length);
+  expect(outputs.read('web-0')).toBeNull();
+});
+
+it('removes each output after a day', async () => {
+  const outputs = new FileRemovedOutputs(clock, directory);
+  await outputs.keep('web-1', BYE);
+  clock.advance(limits.removedOutputMs - 1);
+  await outputs.keep('web-2', BYE);
+  expect(outputs.read('web-1')).toEqual(BYE);
+  clock.advance(1);
+  await outputs.close();
+  expect([outputs.read('web-1'), outputs.read('web-2')]).toEqual([null, BYE]);
+});
+
+it('counts the day from the removal, also after a restart', async () => {
+  const before = new FileRemovedOutputs(clock, directory);
+  await before.keep('web-1', BYE);
+  await before.close();
+  await utimes(join(directory, 'web-1.txt'), new Date(clock.nowMs()), new Date(clock.nowMs()));
+  clock.advance(limits.removedOutputMs - 1_000);
+  const outputs = new FileRemovedOutputs(clock, directory);
+  expect(outputs.read('web-1')).toEqual(BYE);
+  clock.advance(1_000);
+  await outputs.close();
+  expect(await readdir(directory)).toEqual([]);
 });
 
 it('keeps nothing where it cannot write, and no empty output', async () => {
   const file = join(directory, 'file');
   await writeFile(file, '');
-  const nowhere = new FileRemovedOutputs(file);
-  await nowhere.keep('web-1', Buffer.from('bye'));
+  const nowhere = new FileRemovedOutputs(clock, file);
+  await nowhere.keep('web-1', BYE);
   expect(nowhere.read('web-1')).toBeNull();
-  await new FileRemovedOutputs(directory).keep('web-1', Buffer.alloc(0));
+  await new FileRemovedOutputs(clock, join(directory, 'removed')).keep('web-1', Buffer.alloc(0));
   expect(await readdir(directory)).toEqual(['file']);
 });

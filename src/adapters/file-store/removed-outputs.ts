@@ -1,33 +1,53 @@
 /**
  * Keeps the output of removed instances, each in a file with its id. The files are never synced: a
- * power cut may cost the newest ones.
+ * power cut may cost the newest ones. A timer runs only while there are files.
  */
-import { readFileSync } from 'node:fs';
-import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { limits } from '../../core/base/limits.ts';
+import type { Clock } from '../../ports/clock.ts';
 import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 
+interface KeptFile {
+  readonly bytes: number;
+  readonly keptMs: number;
+}
+
 export class FileRemovedOutputs implements RemovedOutputs {
+  readonly #clock: Clock;
   readonly #directory: string;
   readonly #queue = new SerialQueue();
+  /** By path, oldest first. */
+  readonly #files: Map<string, KeptFile>;
+  #cancelTimer = () => {};
+  #isClosed = false;
 
   /** It needs a directory of its own. */
-  constructor(directory: string) {
+  constructor(clock: Clock, directory: string) {
+    this.#clock = clock;
     this.#directory = directory;
+    this.#files = listFiles(directory);
+    this.#scheduleExpiry();
   }
 
-  async keep(id: string, output: Uint8Array): Promise<void> {
-    if (output.length === 0) return;
-    await this.#queue
-      .run(async () => {
+  keep(id: string, output: Uint8Array): Promise<void> {
+    const path = this.#pathOf(id);
+    return this.#queue.run(async () => {
+      // An orchestrator that has lost its state uses ids again.
+      if (this.#files.has(path)) await this.#remove(path);
+      if (output.length === 0) return;
+      this.#files.set(path, { bytes: output.length, keptMs: this.#clock.nowMs() });
+      await this.#removeOld();
+      try {
         await mkdir(this.#directory, { recursive: true, mode: 0o700 });
-        await this.#removeOldest(limits.removedOutputs - 1);
-        await writeFile(this.#pathOf(id), output, { mode: 0o600 });
-      })
-      // Probably the disk is full. Half of a file would be worse than none.
-      .catch(() => rm(this.#pathOf(id), { force: true }).catch(() => undefined));
+        await writeFile(path, output, { mode: 0o600 });
+      } catch {
+        // Probably the disk is full. Half of a file would be worse than none.
+        await this.#remove(path);
+      }
+    });
   }
 
   read(id: string): Uint8Array | null {
@@ -38,17 +58,58 @@ export class FileRemovedOutputs implements RemovedOutputs {
     }
   }
 
-  #pathOf(id: string): string {
-    return join(this.#directory, `${id}.log`);
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancelTimer();
+    await this.#queue.run(async () => undefined);
   }
 
-  async #removeOldest(keptCount: number): Promise<void> {
-    const paths = (await readdir(this.#directory)).map((name) => join(this.#directory, name));
-    if (paths.length <= keptCount) return;
-    const files = await Promise.all(
-      paths.map(async (path) => ({ path, writtenMs: (await stat(path)).mtimeMs })),
+  /** The files of earlier releases end in `.log`, and have no times. They only expire. */
+  #pathOf(id: string): string {
+    return join(this.#directory, `${id}.txt`);
+  }
+
+  /** Removes the oldest files until the others are within all limits. */
+  async #removeOld(): Promise<void> {
+    const expiredMs = this.#clock.nowMs() - limits.removedOutputMs;
+    let totalBytes = [...this.#files.values()].reduce((sum, { bytes }) => sum + bytes, 0);
+    for (const [path, { bytes, keptMs }] of this.#files) {
+      const isFull =
+        this.#files.size > limits.removedOutputs || totalBytes > limits.removedOutputsBytes;
+      if (!isFull && keptMs > expiredMs) break;
+      await this.#remove(path);
+      totalBytes -= bytes;
+    }
+    this.#scheduleExpiry();
+  }
+
+  #scheduleExpiry(): void {
+    this.#cancelTimer();
+    const [oldest] = this.#files.values();
+    if (oldest === undefined || this.#isClosed) return;
+    // The age is negative if the clock was set back.
+    const ageMs = Math.max(0, this.#clock.nowMs() - oldest.keptMs);
+    this.#cancelTimer = this.#clock.startTimer(
+      Math.max(0, limits.removedOutputMs - ageMs),
+      () => void this.#queue.run(() => this.#removeOld()),
     );
-    const newestFirst = files.toSorted((a, b) => b.writtenMs - a.writtenMs);
-    for (const { path } of newestFirst.slice(keptCount)) await rm(path);
+  }
+
+  async #remove(path: string): Promise<void> {
+    this.#files.delete(path);
+    await rm(path, { force: true }).catch(() => undefined);
+  }
+}
+
+function listFiles(directory: string): Map<string, KeptFile> {
+  try {
+    const files = readdirSync(directory).map((name) => {
+      const path = join(directory, name);
+      const { mtimeMs, size } = statSync(path);
+      return [path, { bytes: size, keptMs: mtimeMs }] as const;
+    });
+    return new Map(files.sort(([, one], [, other]) => one.keptMs - other.keptMs));
+  } catch {
+    return new Map(); // the node has not removed an instance yet
   }
 }

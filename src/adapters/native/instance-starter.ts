@@ -52,6 +52,7 @@ export class InstanceStarter {
     const { id, folders } = instance;
     instance.note = note;
     const runAs = await this.#prepareFolders(instance, request);
+    await instance.log.beginRun();
     const exitFile = note === undefined ? undefined : createExitFile(folders, runAs);
     await request.network?.admit({ uid: runAs.user?.uid ?? process.getuid?.() ?? 0 });
     const launch = await launcher.prepare(assignment, runAs);

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { limits } from '../../core/base/limits.ts';
 import type { Endpoint } from '../../core/model/messages.ts';
-import type { FoundInstance, RuntimeExit } from '../../ports/runtime.ts';
+import type { FoundInstance, LogQuery, RuntimeExit } from '../../ports/runtime.ts';
 import type { InstanceFolders } from './launcher.ts';
 import { LogFile } from './log-file.ts';
 import { bootId } from './proc.ts';
@@ -33,6 +33,11 @@ export class NativeInstance {
     const found = { id, running: run !== null && run.exit === null, endpoints };
     const exit = { exitCode: run?.exit ? run.exit.exitCode : exitCode };
     return note === undefined ? { ...found, ...exit } : { ...found, ...exit, note };
+  }
+
+  readLogs(query: LogQuery): AsyncGenerator<Uint8Array> {
+    // Without a process, all runs have ended.
+    return this.log.read(this.run === null ? { ...query, previous: false } : query);
   }
 
   recordStart(run: InstanceRun, endpoints: readonly Endpoint[]): void {

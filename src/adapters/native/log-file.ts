@@ -13,35 +13,33 @@
  * Readers use positions that never decrease: bytes since this object was created, including the
  * older file. The older file has the range [#olderStart, #start), the current one [#start, ...). So
  * a follower reads through any number of rotations without loss or repetition, unless it is slower
- * than the log by two whole files.
+ * than the log by two whole files. log-index.ts has the times of these positions.
  */
 import {
   closeSync,
   constants,
+  existsSync,
   type FSWatcher,
   fstatSync,
   ftruncateSync,
   openSync,
-  readSync,
   renameSync,
   statSync,
   watch,
-  writeSync,
 } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
+import { CHUNK_BYTES, type CopyProgress, copyRange, copyRest, readRange } from './file-ranges.ts';
+import type { LogIndex, Timestamper } from './log-index.ts';
 
-const CHUNK_BYTES = 64 * 1024;
 /** How much of a flood is kept. Copying more takes so long that the disk could fill meanwhile. */
 const FLOOD_KEPT_BYTES = 256 * 1024;
 /** A burst is a flood when the file is larger than this many times its limit. */
 const FLOOD_FACTOR = 8;
 /** With longer delays between checks, it is unknown whether the instance writes without a pause. */
 const CONTINUOUS_MS = 40;
-/** How many chunks are copied synchronously at most. */
-const LAST_ROUNDS = 8;
 const NEWLINE = 0x0a;
 
 /** The delay between checks of new or fast-growing output ... */
@@ -59,18 +57,13 @@ export function nextCheckMs(sinceMs: number, grownBytes: number, maxBytes: numbe
   return Math.min(Math.max(fullMs, LOG_CHECK_MIN_MS), 2 * sinceMs, LOG_CHECK_MAX_MS);
 }
 
-/** Positions in the current file. */
-interface CopyProgress {
-  from: number;
-  end: number;
-}
-
 /**
  * Non-blocking, because a program of tendril's user could hold a lease on its output (fcntl(2)).
  */
 const APPEND = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NONBLOCK;
 
 export class LogFile {
+  readonly #directory: string;
   readonly #current: string;
   readonly #older: string;
   readonly #maxBytes: number;
@@ -78,12 +71,16 @@ export class LogFile {
   #start: number;
   /** The end of the output at the last check. */
   #checkedTo: number;
+  /** Null until there is output, so that a node without any does not load the module. */
+  #index: LogIndex | null = null;
+  #indexedTo = 0;
   readonly #queue = new SerialQueue();
   #closed = false;
   readonly #wakeUps = new Set<() => void>();
 
   /** `maxBytes` is the limit of each of the two files. */
   constructor(directory: string, maxBytes: number) {
+    this.#directory = directory;
     this.#current = join(directory, 'output.log');
     this.#older = join(directory, 'output.log.1');
     this.#maxBytes = maxBytes;
@@ -107,15 +104,21 @@ export class LogFile {
     const isContinuous = sinceMs <= CONTINUOUS_MS && grownBytes > FLOOD_KEPT_BYTES;
     const isFlood = isContinuous && size > FLOOD_FACTOR * this.#maxBytes;
     // The last lines of a burst matter most, and a rotation during the burst could lose them.
-    if (size > this.#maxBytes && (isFlood || !isContinuous))
-      await this.#queue.run(() => this.#rotate(isFlood));
+    const isRotated = size > this.#maxBytes && (isFlood || !isContinuous);
+    if (isRotated) await this.#queue.run(() => this.#rotate(isFlood));
+    if (isRotated || this.#checkedTo !== this.#indexedTo) await this.#withIndex(() => undefined);
     this.#wake();
     return grownBytes;
   }
 
+  /** Call it before each start. From the second start on, earlier output counts as previous. */
+  async beginRun(): Promise<void> {
+    if (existsSync(this.#current)) await this.#withIndex((index) => index.markRestart());
+  }
+
   /**
    * Returns the stored output, oldest first. With `follow`, it continues until the log is closed or
-   * the signal aborts.
+   * the signal aborts. `previous` ends where the present run has begun.
    */
   async *read(query: LogQuery): AsyncGenerator<Uint8Array> {
     if (query.signal.aborted) return;
@@ -131,17 +134,18 @@ export class LogFile {
     this.#wakeUps.add(changed);
     const over = () => query.signal.aborted || this.#closed;
     try {
-      const snapshotEnd = this.#end();
-      let position = await this.#positionOfTail(query.tailLines);
+      const selected = await this.#select(query);
+      const timestamper = query.timestamps ? await this.#createTimestamper() : null;
+      let position = selected.start;
       for (;;) {
         dirty = false;
         const isLast = !query.follow || query.ended?.aborted === true;
-        const end = query.follow ? this.#end() : snapshotEnd;
+        const end = query.follow ? this.#end() : selected.end;
         while (position < end && !over()) {
           const read = await this.#readAt(position, Math.min(CHUNK_BYTES, end - position));
           if (read.bytes.length === 0) break;
           position = read.position + read.bytes.length;
-          yield read.bytes;
+          yield timestamper ? await timestamper.stamp(read.position, read.bytes) : read.bytes;
         }
         if (isLast || over()) return;
         if (!dirty)
@@ -162,6 +166,32 @@ export class LogFile {
   close(): void {
     this.#closed = true;
     this.#wake();
+  }
+
+  async #select({ previous, sinceMs, tailLines }: LogQuery) {
+    const end = previous ? await this.#withIndex(({ restart }) => restart ?? 0) : this.#end();
+    const start = await this.#positionOfTail(tailLines, end);
+    const since = sinceMs ? await this.#withIndex((index) => index.positionAt(sinceMs)) : 0;
+    if (since <= start) return { start, end };
+    // A program that buffers its output writes parts of lines. The whole line counts as new.
+    return { start: since < end ? await this.#positionOfTail(1, since + 1) : end, end };
+  }
+
+  async #createTimestamper(): Promise<Timestamper> {
+    const { Timestamper } = await import('./log-index.ts');
+    return new Timestamper((position) => this.#withIndex((index) => index.marksFrom(position)));
+  }
+
+  /** Brings the index up to date, and uses it before anything else changes it. */
+  #withIndex<T>(use: (index: LogIndex) => T | Promise<T>): Promise<T> {
+    return this.#queue.run(async () => {
+      this.#index ??= await (await import('./log-index.ts')).LogIndex.open(this.#directory);
+      const { mtimeMs: modifiedMs, size } = statOf(this.#current);
+      this.#indexedTo = this.#start + size;
+      const range = { start: this.#olderStart, currentStart: this.#start, end: this.#indexedTo };
+      if (!this.#closed) await this.#index.update({ ...range, modifiedMs });
+      return use(this.#index);
+    });
   }
 
   async #rotate(isFlood: boolean): Promise<void> {
@@ -241,9 +271,9 @@ export class LogFile {
     }
   }
 
-  async #positionOfTail(lines: number | undefined): Promise<number> {
+  async #positionOfTail(lines: number | undefined, end: number): Promise<number> {
     if (lines === undefined) return this.#olderStart;
-    let position = this.#end();
+    let position = end;
     if (lines === 0) return position;
     // A newline at the very end closes the last line; it does not begin another.
     let wanted = lines + 1;
@@ -283,56 +313,15 @@ export class LogFile {
   }
 }
 
-/** Returns 0 also if the instance has replaced the file. It then loses only its own output. */
+/** Returns size 0 also if the instance has replaced the file. It then loses only its own output. */
+function statOf(path: string): { readonly size: number; readonly mtimeMs: number } {
+  try {
+    return statSync(path);
+  } catch {
+    return { size: 0, mtimeMs: 0 };
+  }
+}
+
 function sizeOf(path: string): number {
-  try {
-    return statSync(path).size;
-  } catch {
-    return 0;
-  }
-}
-
-async function readRange(path: string, position: number, length: number): Promise<Uint8Array> {
-  let file: FileHandle;
-  try {
-    file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  } catch {
-    return new Uint8Array(0);
-  }
-  try {
-    const buffer = Buffer.allocUnsafe(length);
-    const { bytesRead } = await file.read(buffer, 0, length, position);
-    return buffer.subarray(0, bytesRead);
-  } finally {
-    await file.close();
-  }
-}
-
-/**
- * Synchronous, so that the instance writes as little as possible before the file is emptied.
- * Returns the new end.
- */
-function copyRest(source: number, target: number, { from, end }: CopyProgress): number {
-  const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
-  let copiedTo = end;
-  for (let round = 0; round < LAST_ROUNDS; round += 1) {
-    const count = readSync(source, buffer, 0, buffer.length, copiedTo);
-    if (count === 0) break;
-    copiedTo += writeSync(target, buffer, 0, count, copiedTo - from);
-  }
-  return copiedTo;
-}
-
-/** Copies to the start of `target`. Returns the position in `source` up to which it has copied. */
-async function copyRange(source: FileHandle, target: FileHandle, from: number): Promise<number> {
-  const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
-  const { size } = await source.stat();
-  let end = from;
-  while (end < size) {
-    const { bytesRead } = await source.read(buffer, 0, buffer.length, end);
-    if (bytesRead === 0) break;
-    await target.write(buffer, 0, bytesRead, end - from);
-    end += bytesRead;
-  }
-  return end;
+  return statOf(path).size;
 }

@@ -241,7 +241,7 @@ export class NativeRuntime implements Runtime {
   async *logs(id: string, query: LogQuery): AsyncGenerator<Uint8Array> {
     const instance = this.#instances.get(id);
     if (instance === undefined) throw new CodedError('not_found', `instance ${id}`);
-    yield* instance.log.read(query);
+    yield* instance.readLogs(query);
   }
 
   readFile(id: string, path: string): AsyncIterable<Uint8Array> {

@@ -123,6 +123,9 @@ async function answer(
       tail === null
         ? undefined
         : Math.min(Math.max(Number.parseInt(tail, 10) || 0, 0), TAIL_LINES_MAX),
+    sinceMs: Number(url.searchParams.get('sinceMs')) || undefined,
+    timestamps: url.searchParams.get('timestamps') === 'true',
+    previous: url.searchParams.get('previous') === 'true',
     signal: gone.signal,
   });
   await sendBytes(response, 'text/plain; charset=utf-8', logs);

@@ -1,20 +1,32 @@
 /** Instances and their output. */
+import * as z from 'zod/mini';
 import { CodedError } from '../../core/model/errors.ts';
 import { instanceViewSchema } from '../../core/model/views.ts';
 import { splitBelow } from '../child-clusters.ts';
 import { type Api, type RouteContext, submit } from '../context.ts';
 import { invalid } from '../errors.ts';
 import {
+  flag,
   instanceListSchema,
   instanceParamsSchema,
   instancesQuerySchema,
-  logsQuerySchema,
+  integerText,
   migrateBodySchema,
   outcomeSchema,
 } from '../schemas.ts';
 import { sendStream } from '../streams.ts';
 
 const tags = ['instances'];
+
+const logsQuerySchema = z.strictObject({
+  follow: z.optional(flag),
+  tail: z.optional(integerText(1_000_000)),
+  sinceMs: z.optional(integerText(10 ** 13)),
+  timestamps: z.optional(flag),
+  previous: z.optional(flag),
+  /** Of an ended task: the path to its node. */
+  node: z.optional(z.string().check(z.maxLength(1024))),
+});
 
 export function instanceRoutes(api: Api, context: RouteContext): void {
   viewRoutes(api, context);
@@ -95,18 +107,19 @@ function logsRoute(api: Api, context: RouteContext): void {
         operationId: 'getInstanceLogs',
         summary: 'Returns the output of an instance as text',
         description:
-          'With follow=true, new output follows until the instance ends or the client disconnects. tail: the number of last lines to start with. A node keeps the end of the output of the last instances that it has removed. For the output of an ended task, id is that of an attempt, and node the path to its node.',
+          'With follow=true, new output follows until the instance ends or the client disconnects. tail: the number of last lines to start with. sinceMs: only lines since this time, in milliseconds since the Unix epoch. timestamps=true: each line begins with its time. previous=true: only the output of runs that have ended. A node keeps the end of the output of a removed instance for a day. For the output of an ended task, id is that of an attempt, and node the path to its node.',
         tags,
         params: instanceParamsSchema,
         querystring: logsQuerySchema,
         produces: ['text/plain'],
       },
-      config: { errors: ['not_found', 'unreachable'] },
+      config: { errors: ['not_found', 'conflict', 'unreachable'] },
     },
     async (request, reply) => {
-      const { follow = false, node, tail } = request.query;
+      const { follow = false, node, tail, ...selection } = request.query;
+      if (follow && selection.previous) throw invalid('previous', 'cannot be followed');
       const signal = context.streams.enter(reply);
-      const query = { follow, tailLines: tail, signal };
+      const query = { ...selection, follow, tailLines: tail, signal };
       const logs = await context.backend.instanceLogs(request.params.id, query, node);
       await sendStream(
         reply,

@@ -1,4 +1,5 @@
 /** The API of an orchestrator, with a method for each route. All reject with a CodedError. */
+
 import type * as z from 'zod/mini';
 import {
   type ApplyOutcome,
@@ -28,6 +29,7 @@ import { encodeResource } from '../../core/kinds/registry.ts';
 import type { ConnectionView } from '../../core/model/connections.ts';
 import type { ChainVerdict, DecisionRecord } from '../../core/model/decisions.ts';
 import type { LabelChanges } from '../../core/model/labels.ts';
+import { type LogOptions, logsPath } from '../../core/model/log-options.ts';
 import type { ChildKind } from '../../core/model/membership.ts';
 import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/node-use.ts';
 import { type OperationView, operationViewSchema } from '../../core/model/operation.ts';
@@ -73,14 +75,6 @@ export interface PoolRequest {
   readonly all?: boolean;
   readonly exact?: boolean;
   readonly limit?: number;
-}
-
-export interface LogOptions {
-  readonly follow: boolean;
-  /** Return only the last lines. */
-  readonly tail?: number | undefined;
-  /** Of an ended task: the path to its node. */
-  readonly node?: string | undefined;
 }
 
 export class ApiClient {
@@ -196,14 +190,7 @@ export class ApiClient {
 
   /** What the instance writes, as it wrote it. */
   logs(id: string, options: LogOptions & StreamOptions): AsyncGenerator<Uint8Array> {
-    const query = new URLSearchParams({ follow: String(options.follow) });
-    if (options.tail !== undefined) query.set('tail', String(options.tail));
-    if (options.node !== undefined) query.set('node', options.node);
-    return this.transport.stream(
-      `/v1/instances/${encodeURIComponent(id)}/logs?${query}`,
-      'text/plain',
-      options,
-    );
+    return this.transport.stream(logsPath(id, options), 'text/plain', options);
   }
 
   /** All nodes, those below clusters included as far as the clusters answer. */

@@ -6,14 +6,13 @@
  *  - The program has repeated the same text for REMEMBERED_BYTES. Then some repetitions may be
  *    missing.
  */
+import type { LogOptions } from '../../core/model/log-options.ts';
 import type { ApiClient } from './api-client.ts';
-import { Reopening } from './reopening.ts';
+import { Reopening, type ReopeningOptions } from './reopening.ts';
 
-export interface FollowLogsOptions {
-  readonly tail?: number | undefined;
-  readonly node?: string | undefined;
-  /** Called once for each lost connection. */
-  readonly lost: () => void;
+export interface FollowLogsOptions
+  extends Omit<LogOptions, 'follow' | 'previous'>,
+    ReopeningOptions {
   /** Called when the node has deleted output that was not yielded yet. */
   readonly missing: () => void;
 }
@@ -28,7 +27,7 @@ export async function* followLogs(
   id: string,
   options: FollowLogsOptions,
 ): AsyncGenerator<Uint8Array> {
-  const reopening = new Reopening(client.transport.ended, options.lost);
+  const reopening = new Reopening(client.transport.ended, options);
   const shown = new LastShownBytes();
   for (let again = false; ; again = true) {
     let end: unknown = null;
@@ -55,26 +54,27 @@ async function* continueAfter(
   client: ApiClient,
   id: string,
   shown: LastShownBytes,
-  { missing, node }: FollowLogsOptions,
+  options: FollowLogsOptions,
 ): AsyncGenerator<Uint8Array> {
-  const read = (tail?: number) =>
-    readAll(client.logs(id, { follow: false, tail, node, again: true }));
+  const open = (follow: boolean, tail?: number) =>
+    client.logs(id, { ...options, follow, tail, again: true });
+  const read = (tail?: number) => readAll(open(false, tail));
   let kept = await read(TAIL_LINES);
   let from = shown.endIn(kept);
   if (from === null) {
     kept = await read();
     from = shown.endIn(kept);
   }
-  if (from === null) missing();
+  if (from === null) options.missing();
   if (kept.length === 0) {
-    yield* client.logs(id, { follow: true, node, again: true });
+    yield* open(true);
     return;
   }
   yield kept.subarray(from ?? 0);
   // `shown` now ends with all of `kept`. The new stream begins with its last lines, to leave no
   // gap.
   const lines = Math.min(TAIL_LINES, countLines(kept));
-  yield* after(shown, lines, client.logs(id, { follow: true, tail: lines + 1, node, again: true }));
+  yield* after(shown, lines, open(true, lines + 1));
 }
 
 /** Yields the part of `stream` after `shown`. The stream begins with about `lines` shown lines. */

@@ -6,26 +6,21 @@
  */
 import type { ViewChange } from '../../core/model/views.ts';
 import type { ApiClient } from './api-client.ts';
-import { Reopening } from './reopening.ts';
+import { Reopening, type ReopeningOptions } from './reopening.ts';
 import { ShownEvents } from './shown-events.ts';
 import type { WatchMessage } from './watch-messages.ts';
-
-export interface FollowOptions {
-  /** Called once for each lost connection. */
-  readonly lost: () => void;
-}
 
 export async function* follow(
   client: ApiClient,
   kinds: readonly string[],
-  options: FollowOptions,
+  options: ReopeningOptions,
 ): AsyncGenerator<WatchMessage> {
   const known = new Map<
     string,
     { readonly change: Exclude<ViewChange, { kind: 'event' }>; readonly text: string }
   >();
   const events = new ShownEvents();
-  const reopening = new Reopening(client.transport.ended, options.lost);
+  const reopening = new Reopening(client.transport.ended, options);
   let synced = false;
   for (let again = false; ; again = true) {
     const seen = new Set<string>();

@@ -1,5 +1,6 @@
 /** Decides whether and when a broken stream is opened again. */
 import { setTimeout as delay } from 'node:timers/promises';
+import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import { Exit } from '../exit-codes.ts';
 import { StreamBroken } from './failures.ts';
 
@@ -9,15 +10,25 @@ const NEXT_PAUSE_MS = 500;
 /** Attempts in a row without any data; they take half a minute. */
 const FAILURES_MAX = 60;
 
+const AWAY: readonly ErrorCode[] = ['no_quorum', 'unavailable', 'unreachable'];
+
+export interface ReopeningOptions {
+  /** Called once for each lost connection. */
+  readonly lost: () => void;
+  /** While it returns true, the stream waits without a limit for a server that is away. */
+  readonly isPatient?: (() => boolean) | undefined;
+}
+
 export class Reopening {
   readonly #ended: AbortSignal;
   readonly #lost: () => void;
+  readonly #isPatient: () => boolean;
   #failures = 0;
 
-  /** `lost` is called once for each lost connection. */
-  constructor(ended: AbortSignal, lost: () => void) {
+  constructor(ended: AbortSignal, { isPatient = () => false, lost }: ReopeningOptions) {
     this.#ended = ended;
     this.#lost = lost;
+    this.#isPatient = isPatient;
   }
 
   /** To be called when data arrives. */
@@ -30,10 +41,12 @@ export class Reopening {
    * with `end` if a retry cannot help.
    */
   async pause(end: unknown): Promise<void> {
-    if (end !== null && !(end instanceof StreamBroken)) throw end;
+    const isAway = end instanceof CodedError && AWAY.includes(end.code);
+    const mayWait = end === null || (isAway && this.#isPatient());
+    if (!mayWait && !(end instanceof StreamBroken)) throw end;
     if (this.#ended.aborted) throw new Exit('interrupted');
     this.#failures += 1;
-    if (this.#failures > FAILURES_MAX && end !== null) throw end;
+    if (this.#failures > FAILURES_MAX && !mayWait) throw end;
     if (this.#failures === 1) this.#lost();
     const pauseMs = this.#failures === 1 ? PAUSE_MS : NEXT_PAUSE_MS;
     await delay(pauseMs, undefined, { signal: this.#ended }).catch(() => {

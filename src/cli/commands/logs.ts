@@ -1,8 +1,10 @@
 /** `tendril logs INSTANCE | SERVICE` */
 import { once } from 'node:events';
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { parseDurationMs } from '../../core/base/duration.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { InstanceState } from '../../core/model/instance-state.ts';
+import type { LogOptions } from '../../core/model/log-options.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { followLogs } from '../api/follow-logs.ts';
@@ -12,35 +14,75 @@ import { checkPrefix, nameOf } from '../kinds.ts';
 import { fateOf } from '../missing.ts';
 import { addExamples, wholeNumber } from '../options.ts';
 import { painter } from '../output/painter.ts';
+import { findPreviousOf, findPreviousOfService } from '../previous-instances.ts';
 import { type Output, type Shell, wantsColour } from '../shell.ts';
 
 interface LogsFlags {
   readonly follow?: boolean;
   readonly tail?: number;
+  /** In milliseconds since the Unix epoch. */
+  readonly since?: number;
+  readonly timestamps?: boolean;
+  readonly previous?: boolean;
 }
+
+type Selection = Omit<LogOptions, 'follow'>;
 
 export function register(program: Command, shell: Shell): void {
   const command = program
     .command('logs')
     .description(
       'Shows the output of an instance, or of all instances of a service. ' +
-        'A node keeps the end of the output of the last instances that it has removed. ' +
+        'A node keeps the end of the output of an ended instance for a day. ' +
         'For a service, each line begins with the name of the instance, and -f includes new instances.',
     )
     .argument('<name>', 'instance or service; if both exist: instance/NAME or service/NAME')
     .option('-f, --follow', 'print new output until Ctrl-C')
-    .option('-n, --tail <n>', 'start with the last N lines', wholeNumber);
-  addExamples(command, 'tendril logs web-3 --tail 100', 'tendril logs web -f').action(
-    (name: string, flags: LogsFlags, called: Command) => {
-      checkPrefix(name, ['instance', 'service']);
-      return withClient(shell, called, async (client) => {
-        const id = await findInstance(client, name);
-        if (id !== null) await showInstance(client, shell, id, flags);
-        else if (flags.follow)
-          await followService(client, shell, nameOf('service', name), flags.tail);
-        else await showService(client, shell, nameOf('service', name), flags.tail);
-      });
-    },
+    .option('-n, --tail <n>', 'start with the last N lines', wholeNumber)
+    .option('--since <time>', 'only newer lines: 10m, or 2026-03-01T22:00', (text) =>
+      parseSince(text, shell.nowMs()),
+    )
+    .option('-t, --timestamps', 'begin each line with its time, in UTC')
+    .addOption(
+      new Option(
+        '-p, --previous',
+        'the output before the last restart, or else of the instance that was replaced',
+      ).conflicts('follow'),
+    );
+  addExamples(
+    command,
+    'tendril logs web-3 --tail 100',
+    'tendril logs web -f',
+    'tendril logs web --since 10m --timestamps',
+    'tendril logs web --previous -n 20',
+  ).action((name: string, { follow, since, ...flags }: LogsFlags, called: Command) => {
+    checkPrefix(name, ['instance', 'service']);
+    const { previous, tail, timestamps } = flags;
+    const selection = { previous, sinceMs: since, tail, timestamps };
+    return withClient(shell, called, async (client) => {
+      const id = await findInstance(client, name);
+      if (id !== null) await (follow ? followInstance : showInstance)(client, shell, id, selection);
+      else
+        await (follow ? followService : showService)(
+          client,
+          shell,
+          nameOf('service', name),
+          selection,
+        );
+    });
+  });
+}
+
+/** A duration before now, or a date. A date without a time zone is in local time. */
+function parseSince(text: string, nowMs: number): number {
+  const durationMs = parseDurationMs(text);
+  if (durationMs !== null) return Math.max(0, Math.round(nowMs - durationMs));
+  // JavaScript takes a date without a time for UTC.
+  const written = text.length === 10 ? `${text}T00:00` : text;
+  const atMs = /^\d{4}-\d\d-\d\d[T ]\d/.test(written) ? Date.parse(written) : Number.NaN;
+  if (atMs >= 0) return atMs;
+  throw new InvalidArgumentError(
+    'Expected a duration such as 10m, or a time such as 2026-03-01T22:00.',
   );
 }
 
@@ -78,17 +120,29 @@ async function showInstance(
   client: ApiClient,
   shell: Shell,
   id: string,
-  { follow, tail }: LogsFlags,
+  selection: Selection,
 ): Promise<void> {
+  const shown = selection.previous ? await findPreviousOf(client, id) : id;
+  if (shown !== id) shell.stderr.write(`${id} has not restarted. Before it, ${shown} ran:\n`);
   let isSilent = true;
-  for await (const bytes of follow
-    ? followed(client, shell, id, tail)
-    : client.logs(id, { follow: false, tail })) {
+  for await (const bytes of client.logs(shown, { ...selection, follow: false })) {
     isSilent = false;
     await write(shell.stdout, bytes);
   }
-  if (follow) shell.stderr.write(`${(await fateOf(client, id)) ?? `${id} has ended`}.\n`);
-  else if (isSilent && tail !== 0) shell.stderr.write(`${id} has no output yet.\n`);
+  if (!isSilent || selection.tail === 0) return;
+  const isAll = selection.sinceMs === undefined && !selection.previous;
+  shell.stderr.write(`${shown} has no output ${isAll ? 'yet' : 'from that time'}.\n`);
+}
+
+async function followInstance(
+  client: ApiClient,
+  shell: Shell,
+  id: string,
+  selection: Selection,
+): Promise<void> {
+  for await (const bytes of followed(client, shell, id, selection))
+    await write(shell.stdout, bytes);
+  shell.stderr.write(`${(await fateOf(client, id)) ?? `${id} has ended`}.\n`);
 }
 
 /** One instance after the other, so that the lines of each stay together. */
@@ -96,8 +150,14 @@ async function showService(
   client: ApiClient,
   shell: Shell,
   service: string,
-  tail: number | undefined,
+  selection: Selection,
 ): Promise<void> {
+  const ids = await (selection.previous ? findPreviousOfService : findPlaced)(client, service);
+  const copier = new LogPrinter(shell, ids);
+  for (const id of ids) await copier.copy(id, client.logs(id, { ...selection, follow: false }));
+}
+
+async function findPlaced(client: ApiClient, service: string): Promise<readonly string[]> {
   const [instances, { wanted }] = await Promise.all([
     client.instances(service),
     client.service(service),
@@ -114,17 +174,15 @@ async function showService(
     );
   if (ids.length === 0)
     throw new CodedError('not_found', `service ${service} has no instance on a node yet`);
-  const copier = new LogPrinter(shell, ids);
-  for (const id of ids) await copier.copy(id, client.logs(id, { follow: false, tail }));
+  return ids;
 }
 
-/** Before an instance starts, it has no output. */
+/** Until its node begins to start it, an instance has no output. */
 const UNSTARTED: ReadonlySet<InstanceState> = new Set([
   'REQUESTED',
   'SCHEDULED_CLUSTER',
   'SCHEDULED_NODE',
   'REFUSED',
-  'STARTING',
 ]);
 
 /** An instance in one of these states does not run again. */
@@ -135,31 +193,36 @@ async function followService(
   client: ApiClient,
   shell: Shell,
   service: string,
-  tail: number | undefined,
+  selection: Selection,
 ): Promise<void> {
   await client.service(service);
   const copier = new LogPrinter(shell);
   const open = new Map<string, Promise<void>>();
   const known = new Set<string>();
   const over = new Set<string>();
+  const present = new Set<string>();
   let isSynced = false;
-  for await (const message of follow(client, ['service', 'instance'], { lost: () => {} })) {
+  const patience = { lost: () => {}, isPatient: () => true };
+  for await (const message of follow(client, ['service', 'instance'], patience)) {
     if (message.kind === 'synced') {
       isSynced = true;
       if (known.size === 0) shell.stderr.write(`No instance of ${service} has started yet.\n`);
     }
     if (message.kind === 'service' && message.name === service && message.view === null) break;
+    if (message.kind === 'instance' && message.view === null) present.delete(message.name);
     if (message.kind !== 'instance' || message.view?.service !== service) continue;
     const { id, state } = message.view;
     const isNew = !known.has(id);
     if (open.has(id) || UNSTARTED.has(state) || (!isNew && (over.has(id) || LEAVING.has(state))))
       continue;
     known.add(id);
+    present.add(id);
     if (isNew && isSynced) shell.stderr.write(`${id} has started.\n`);
-    // The output is opened again if the node was unreachable for long, or if there was no output
-    // yet. Lines that were printed are not printed again.
-    const from = isNew ? (isSynced ? undefined : tail) : copier.hasCopied(id) ? 0 : undefined;
-    const copy = copier.copy(id, followed(client, shell, id, from)).then((isWhole) => {
+    // The output is opened again after an error, or if there was no output yet. Lines that were
+    // printed are not printed again.
+    const tail = isSynced ? (copier.hasCopied(id) ? 0 : undefined) : selection.tail;
+    const output = followed(client, shell, id, { ...selection, tail }, () => present.has(id));
+    const copy = copier.copy(id, output).then((isWhole) => {
       open.delete(id);
       if (isWhole && copier.hasCopied(id)) over.add(id);
     });
@@ -167,6 +230,7 @@ async function followService(
     // The error ends the command below. Until then it must not count as unhandled.
     copy.catch(() => undefined);
   }
+  present.clear();
   await Promise.all(open.values());
   shell.stderr.write(`${service} is deleted.\n`);
 }
@@ -175,11 +239,13 @@ function followed(
   client: ApiClient,
   shell: Shell,
   id: string,
-  tail: number | undefined,
+  selection: Selection,
+  isPatient?: () => boolean,
 ): AsyncGenerator<Uint8Array> {
   const warn = (text: string) => void shell.stderr.write(`warning: ${id}: ${text}\n`);
   return followLogs(client, id, {
-    tail,
+    ...selection,
+    isPatient,
     lost: () => warn('the connection broke; retrying'),
     missing: () => warn('some output is missing here: the node has deleted it'),
   });

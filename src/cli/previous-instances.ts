@@ -1,0 +1,62 @@
+/** Finds the instances whose output `logs --previous` shows. */
+import { limits } from '../core/base/limits.ts';
+import type { InstanceView } from '../core/model/views.ts';
+import type { ApiClient } from './api/api-client.ts';
+import { HintedError } from './hinted-error.ts';
+
+/** The instance itself if it has ended or has an ended run. Otherwise its predecessor. */
+export async function findPreviousOf(client: ApiClient, id: string): Promise<string> {
+  const instance = (await client.instances()).find((one) => one.id === id);
+  if (instance === undefined || (await hasEndedRun(client, instance))) return id;
+  const previous = instance.replaces ?? (await findEnded(client, instance.service)).at(-1);
+  if (previous === undefined) throw nothingPrevious(id);
+  return previous;
+}
+
+/**
+ * The instances that have an ended run. If there are none, the predecessors of the instances. The
+ * service may have been deleted.
+ */
+export async function findPreviousOfService(
+  client: ApiClient,
+  service: string,
+): Promise<readonly string[]> {
+  const instances = await client.instances(service);
+  const restarted: string[] = [];
+  for (const instance of instances)
+    if (await hasEndedRun(client, instance)) restarted.push(instance.id);
+  if (restarted.length > 0) return restarted;
+  const ended = (await findEnded(client, service)).slice(-Math.max(1, instances.length));
+  if (ended.length > 0) return ended;
+  await client.service(service);
+  throw nothingPrevious(service);
+}
+
+async function hasEndedRun(client: ApiClient, instance: InstanceView): Promise<boolean> {
+  if (instance.restarts > 0 || instance.state === 'FAILED') return true;
+  if (instance.state !== 'RUNNING') return false;
+  // A node counts restarts only since its own start, but it still has the output.
+  for await (const _ of client.logs(instance.id, { follow: false, previous: true, tail: 1 }))
+    return true;
+  return false;
+}
+
+/** The instances of the service that were placed and no longer exist, oldest first. */
+async function findEnded(client: ApiClient, service: string): Promise<readonly string[]> {
+  const [decisions, instances] = await Promise.all([
+    client.decisions(limits.decisionRecords),
+    client.instances(service),
+  ]);
+  const ended = new Set(decisions.flatMap((one) => (one.service === service ? one.instance : [])));
+  for (const { id } of instances) ended.delete(id);
+  return [...ended];
+}
+
+function nothingPrevious(name: string): HintedError {
+  return new HintedError(
+    'not_found',
+    `previous output of ${name}: it has not restarted, and has replaced no instance`,
+    [],
+    `Show the present output: tendril logs ${name}`,
+  );
+}

@@ -1,0 +1,21 @@
+/** The query of `GET /v1/instances/ID/logs`, for the clients of an orchestrator or a node. */
+export interface LogOptions {
+  readonly follow: boolean;
+  /** Return only the last lines. */
+  readonly tail?: number | undefined;
+  readonly sinceMs?: number | undefined;
+  readonly timestamps?: boolean | undefined;
+  readonly previous?: boolean | undefined;
+  /** Of an ended task: the path to its node. */
+  readonly node?: string | undefined;
+}
+
+/** It omits the options that are not used, because earlier releases refuse unknown ones. */
+export function logsPath(id: string, options: LogOptions): string {
+  const query = [`follow=${options.follow}`];
+  for (const name of ['tail', 'sinceMs', 'timestamps', 'previous', 'node'] as const) {
+    const value = options[name];
+    if (value !== undefined && value !== false) query.push(`${name}=${encodeURIComponent(value)}`);
+  }
+  return `/v1/instances/${encodeURIComponent(id)}/logs?${query.join('&')}`;
+}

@@ -1,0 +1,61 @@
+/**
+ * Output in which each line begins with its time and a space: `2026-03-01T12:00:00.000Z ready`.
+ * Runtimes return it for `LogQuery.timestamps`, and nodes store it for ended instances.
+ */
+
+const NEWLINE = 0x0a;
+const TIMESTAMP_BYTES = formatTimestamp(0).length;
+
+export function formatTimestamp(atMs: number): Buffer {
+  return Buffer.from(`${new Date(atMs).toISOString()} `);
+}
+
+/** As in `LogQuery`. */
+export interface LineSelection {
+  readonly sinceMs?: number | undefined;
+  readonly tailLines?: number | undefined;
+  readonly timestamps?: boolean | undefined;
+  /** Only lines before this time. */
+  readonly untilMs?: number | undefined;
+}
+
+/** Returns the selected lines of `timed`, which has to end. */
+export async function* selectLines(
+  timed: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  { sinceMs = 0, tailLines, timestamps, untilMs = Number.POSITIVE_INFINITY }: LineSelection,
+): AsyncGenerator<Uint8Array> {
+  let selected: Buffer[] = [];
+  for await (const lines of linesOf(timed)) {
+    for (const line of lines) {
+      const atMs = Date.parse(line.toString('latin1', 0, TIMESTAMP_BYTES - 1));
+      if (atMs >= sinceMs && atMs < untilMs)
+        selected.push(timestamps ? line : line.subarray(TIMESTAMP_BYTES));
+    }
+    if (tailLines === undefined) yield Buffer.concat(selected.splice(0));
+    else if (selected.length > 2 * tailLines) selected = last(selected, tailLines);
+  }
+  if (tailLines !== undefined) yield Buffer.concat(last(selected, tailLines));
+}
+
+function last<T>(items: readonly T[], count: number): T[] {
+  return items.slice(Math.max(0, items.length - count));
+}
+
+/** The lines that each chunk completes, with their line ends. */
+async function* linesOf(
+  output: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): AsyncGenerator<readonly Buffer[]> {
+  let begun: Uint8Array[] = [];
+  for await (const chunk of output) {
+    const lines: Buffer[] = [];
+    let from = 0;
+    for (let end = chunk.indexOf(NEWLINE); end >= 0; end = chunk.indexOf(NEWLINE, from)) {
+      lines.push(Buffer.concat([...begun, chunk.subarray(from, end + 1)]));
+      begun = [];
+      from = end + 1;
+    }
+    if (from < chunk.length) begun.push(chunk.subarray(from));
+    yield lines;
+  }
+  if (begun.length > 0) yield [Buffer.concat(begun)];
+}
