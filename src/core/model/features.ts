@@ -25,6 +25,11 @@ export const FEATURES = [
 ] as const;
 export type Feature = (typeof FEATURES)[number];
 
+/** Release 0.1 refuses a child whose version has more than 64 characters with its features. */
+function announcedName(feature: Feature): string {
+  return feature === 'operations' ? 'op' : feature;
+}
+
 /** Marks a program that may have to give way to its predecessor (ADR 0035). */
 const TRIAL = 'trial';
 
@@ -33,7 +38,7 @@ const TRIAL = 'trial';
  * has to understand the log and the assignments if it returns (UP6).
  */
 export function onTrial(version: string, previous: string): string {
-  return `${version}+${[TRIAL, ...commonFeatures([previous])].join('.')}`;
+  return `${version}+${[TRIAL, ...commonFeatures([previous]).map(announcedName)].join('.')}`;
 }
 
 export function isOnTrial(software: string): boolean {
@@ -50,7 +55,7 @@ export function withFeatures(version: string, features: readonly Feature[] = FEA
   const announced = ownFeatures(version).filter((feature) => features.includes(feature));
   return announced.length === 0
     ? versionOf(version)
-    : `${versionOf(version)}+${announced.join('.')}`;
+    : `${versionOf(version)}+${announced.map(announcedName).join('.')}`;
 }
 
 /** `software`: a version, with the features that its program has announced. */
@@ -59,7 +64,7 @@ export function versionOf(software: string): string {
 }
 
 export function hasFeature(software: string, feature: Feature): boolean {
-  return (software.split('+')[1]?.split('.') ?? []).includes(feature);
+  return (software.split('+')[1]?.split('.') ?? []).includes(announcedName(feature));
 }
 
 /** What all of these programs can do. */
