@@ -38,7 +38,7 @@ import {
   serviceSchema,
   serviceSpecSchema,
 } from '../core/model/service.ts';
-import { taskSpecSchema } from '../core/model/task.ts';
+import { checkProgram, taskSpecSchema } from '../core/model/task.ts';
 import { TOKEN_ROLES } from '../core/model/token.ts';
 import {
   childViewSchema,
@@ -158,7 +158,7 @@ const runSchema = z.strictObject({
   id: nameSchema,
   /** Of a declared task. With `spec`, any name, for people. */
   name: nameSchema,
-  spec: z.optional(taskSpecSchema.check(checkSelect)),
+  spec: z.optional(taskSpecSchema.check(checkSelect, checkProgram)),
   /** Of the declared task. */
   parameters: z.optional(z.record(z.string(), z.string().check(z.maxLength(limits.envValueBytes)))),
 });

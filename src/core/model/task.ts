@@ -80,6 +80,19 @@ export const declaredTaskSchema = z.discriminatedUnion('runtime', [
 export type DeclaredTask = z.output<typeof declaredTaskSchema>;
 
 export function workOf(spec: TaskSpec | DeclaredTask): TaskWork {
+  const { program, rules } = partsOf(spec);
+  return { program: serviceSpecSchema.parse(program), rules: taskRulesSchema.parse(rules) };
+}
+
+/** Applies the rules between the fields of a program, so that `workOf` cannot throw later. */
+export function checkProgram(context: z.core.ParsePayload<TaskSpec | DeclaredTask>): void {
+  if (context.issues.length > 0) return;
+  const { error } = serviceSpecSchema.safeParse(partsOf(context.value).program);
+  for (const { message, path } of error?.issues ?? [])
+    context.issues.push({ code: 'custom', input: context.value, message, path });
+}
+
+function partsOf(spec: TaskSpec | DeclaredTask): { program: unknown; rules: unknown } {
   const written: Record<string, unknown> = { ...spec };
   for (const field of Object.keys(starts)) delete written[field];
   const given: Record<string, unknown> = {};
@@ -87,5 +100,5 @@ export function workOf(spec: TaskSpec | DeclaredTask): TaskWork {
     given[rule] = written[rule];
     delete written[rule];
   }
-  return { program: serviceSpecSchema.parse(written), rules: taskRulesSchema.parse(given) };
+  return { program: written, rules: given };
 }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { taskSchema } from '../kinds/task/schema.ts';
 import { featuresFor, featuresForRequest } from '../model/features.ts';
 import { serviceSpecSchema } from '../model/service.ts';
 import { declaredTaskSchema, workOf } from '../model/task.ts';
@@ -41,6 +42,16 @@ test.each<object>([
   ];
   for (const features of needs) expect(features).toContain('operations');
   expect(featuresFor(specOf({}))).toEqual([]);
+});
+
+test.each([
+  { ...plain, imageArchive: 'a', imagePullPolicy: 'never' },
+  { runtime: 'process', command: ['true'], user: 'ada', isolation: 'none' },
+])('refuses a task that could never run: %j', (spec) => {
+  const task = { apiVersion: 'tendril/v1', kind: 'Task', metadata: { name: 'a' }, spec };
+  expect(validate(taskSchema, task)).toMatchObject({
+    error: [{ message: expect.stringContaining('leave') }],
+  });
 });
 
 test('an image archive is an artifact that exists and is a file', () => {
