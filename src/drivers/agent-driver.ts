@@ -337,7 +337,7 @@ export class AgentDriver {
         this.#save(effect.stored);
         return;
       case 'startInstance':
-        this.#handleOutcome(this.#runner.start(effect));
+        this.#handleOutcome(this.#runner.start(effect, (input) => this.#handle(input)));
         return;
       case 'noteReady':
         this.#starts.ready(effect.id);

@@ -61,14 +61,21 @@ export class InstanceRunner {
     this.#components = components;
   }
 
-  async start({ assignment, endpoints }: Effect<'startInstance'>): Promise<AgentInput> {
+  /** `onProgress` gets the inputs that come before the outcome. */
+  async start(
+    { assignment, endpoints }: Effect<'startInstance'>,
+    onProgress: (input: AgentInput) => void,
+  ): Promise<AgentInput> {
     const { artifacts, clock, logger, starts } = this.#components;
     const { id } = assignment;
     const startedMs = clock.nowMs();
     try {
       const placed = await artifacts.place(assignment);
       starts.begin(id);
-      const started = await this.#start(assignment, endpoints, placed);
+      const started = await this.#start(assignment, endpoints, {
+        artifacts: placed,
+        onProgress: (step) => onProgress({ type: 'instanceStartProgressed', id, step }),
+      });
       logger.info({ instance: id, tookMs: clock.nowMs() - startedMs }, 'started');
       return { type: 'instanceStarted', id, ...started };
     } catch (error) {
@@ -125,7 +132,7 @@ export class InstanceRunner {
   async #start(
     declared: Assignment,
     before: readonly Endpoint[],
-    artifacts: StartRequest['artifacts'],
+    { artifacts, onProgress }: Pick<StartRequest, 'artifacts' | 'onProgress'>,
   ): Promise<Pick<StartedInput, 'endpoints' | 'warning'>> {
     const { spec } = declared;
     const nulPath = pathOfNul(spec);
@@ -141,8 +148,9 @@ export class InstanceRunner {
       ...{ artifacts, hostPorts, network, volumes, address: this.#components.address() },
     });
     const warnings = warning === undefined ? [] : [warning];
+    const onWarning = (text: string) => warnings.push(text);
     const runtime = this.#components.runtimes.get(spec.runtime);
-    const endpoints = await runtime.start({ ...request, onWarning: (text) => warnings.push(text) });
+    const endpoints = await runtime.start({ ...request, onProgress, onWarning });
     return { endpoints, warning: warnings.join('; ') || undefined };
   }
 

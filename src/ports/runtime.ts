@@ -95,6 +95,8 @@ export interface StartRequest {
   readonly address: string;
   /** For a program that ends, which its owner wants to know after a restart (R12). */
   readonly note?: string | undefined;
+  /** Called before a step that may take long, such as `pulling busybox`. */
+  readonly onProgress?: ((step: string) => void) | undefined;
   /** Called if the instance starts, but not quite as its spec says. */
   readonly onWarning?: ((warning: string) => void) | undefined;
 }

@@ -54,6 +54,7 @@ test('containers come from a private registry and an archive, while others say w
   await engine.docker('rmi', SAVED);
   expect((await cli('artifact', 'put', 'saved', 'saved.tar')).exitCode).toBe(0);
   registry.requireLogin('ada:tiger');
+  registry.holdLayers(true);
   const login = (password: string) =>
     resource('Secret', 'login', { data: { username: 'ada', password } });
   const saved = { image: SAVED, imageArchive: 'saved' };
@@ -85,7 +86,10 @@ test('containers come from a private registry and an archive, while others say w
   await site.running('root', 'meter', 1);
   expect((await cli('artifact', 'rm', 'saved')).stderr).toContain('meter');
 
-  await apply(login('tiger'));
+  const slow = { image: `${registry.repository}:1`, imageLogin: 'login' };
+  await apply(login('tiger'), service('slow', 'sleep 1000000', slow));
+  await untilReason('slow', /^pulling 127/);
+  registry.holdLayers(false);
   const expected = 'from the archive from the registry 1 1 CapEff: 0000000000000000\n';
   const hasRead = async () => (await cli('logs', 'meter')).stdout.includes(expected);
   await site.until('meter has read from store', hasRead, 30_000);

@@ -39,12 +39,11 @@ export interface ContainerConfig {
 }
 
 /** Where the image of a container comes from. */
-interface ImageRequest {
+interface ImageRequest extends Pick<StartRequest, 'onProgress' | 'onWarning'> {
   readonly name: string;
   readonly pullPolicy: ImagePullPolicy | undefined;
   readonly login: ImageLogin | null;
   readonly archive: ImageArchive | null;
-  readonly onWarning: (warning: string) => void;
 }
 
 /** The output of `docker save`, in an artifact. */
@@ -143,7 +142,8 @@ function imageRequestOf(request: StartRequest, spec: ContainerSpec): ImageReques
     pullPolicy: spec.imagePullPolicy,
     login: request.secrets?.imageLogin ?? null,
     archive: blob && file ? { name: blob.name, sha256: blob.sha256, source: file.source } : null,
-    onWarning: (warning) => request.onWarning?.(warning),
+    onProgress: request.onProgress,
+    onWarning: request.onWarning,
   };
 }
 

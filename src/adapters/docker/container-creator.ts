@@ -50,14 +50,14 @@ export class ContainerCreator {
 
   /** Loads the archive, or renews an image that the node has. Returns the name to use. */
   async #prepareImage(name: string, config: ContainerConfig, signal: AbortSignal): Promise<string> {
-    const { archive, login, name: image, onWarning } = config.image;
+    const { archive, name: image, onWarning } = config.image;
     if (archive !== null) return await (await this.#openTransfers()).load(image, archive, signal);
     if (!(await this.#needsRenewal(name, config))) return image;
     try {
-      await (await this.#openTransfers()).pull(image, login, signal);
+      await this.#pull(config, signal);
     } catch (error) {
       if (!(error instanceof CodedError) || error.code !== 'image_unavailable') throw error;
-      onWarning(`uses the image that its node had. ${error.message}`);
+      onWarning?.(`uses the image that its node had. ${error.message}`);
     }
     return image;
   }
@@ -75,11 +75,12 @@ export class ContainerCreator {
   async #createOrPull(
     name: string,
     image: string,
-    { body, image: { archive, login, pullPolicy } }: ContainerConfig,
+    config: ContainerConfig,
     signal: AbortSignal,
   ): Promise<Exclude<CreateOutcome, { kind: 'no_image' }>> {
+    const { archive, pullPolicy } = config.image;
     const create = (Image: string) =>
-      this.#components.engine.createContainer(name, { ...body, Image });
+      this.#components.engine.createContainer(name, { ...config.body, Image });
     const first = await create(image);
     if (first.kind !== 'no_image') return first;
     // An image that was loaded from an archive has lost its registry's digest, but its id is a
@@ -89,11 +90,16 @@ export class ContainerCreator {
     if (byId.kind !== 'no_image') return byId;
     if (pullPolicy === 'never')
       throw new CodedError('node_unsuitable', `it lacks ${image}, and imagePullPolicy is never`);
-    if (archive === null) await (await this.#openTransfers()).pull(image, login, signal);
+    if (archive === null) await this.#pull(config, signal);
     const second = await create(image);
     if (second.kind === 'no_image')
       throw new CodedError('image_not_found', `${image} (${second.message})`);
     return second;
+  }
+
+  async #pull({ image }: ContainerConfig, signal: AbortSignal): Promise<void> {
+    image.onProgress?.(`pulling ${image.name}`);
+    await (await this.#openTransfers()).pull(image.name, image.login, signal);
   }
 
   #openTransfers(): Promise<ImageTransfers> {

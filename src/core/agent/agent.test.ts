@@ -356,6 +356,21 @@ describe('an agent', () => {
     expect(node.effectsOf('removeInstance')).toHaveLength(1);
   });
 
+  it('reports what a start waits for, but not in the place of a failure', () => {
+    const node = new TestNode();
+    const reason = () => node.core.reports.get('web-1')?.reason;
+    node.connect();
+    node.want([assignment('web-1'), assignment('web-2')]);
+    for (const id of ['web-1', 'web-2'])
+      node.step({ type: 'instanceStartProgressed', id, step: 'pulling web:1' });
+    expect(reason()).toBe('pulling web:1');
+    node.started('web-2');
+    expect(node.core.reports.get('web-2')).toMatchObject({ state: 'RUNNING', reason: '' });
+    node.step({ type: 'instanceStartFailed', id: 'web-1', isNodeUnable: false, reason: 'refused' });
+    node.step({ type: 'instanceStartProgressed', id: 'web-1', step: 'pulling web:1' });
+    expect(reason()).toBe('refused, restarted');
+  });
+
   it('makes long reasons and control characters valid for a report', () => {
     const node = new TestNode();
     node.connect();

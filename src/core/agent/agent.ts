@@ -152,6 +152,9 @@ export class Agent {
       case 'instanceStarted':
         lifecycle.started(input, nowMs);
         return;
+      case 'instanceStartProgressed':
+        lifecycle.startProgressed(input.id, input.step, nowMs);
+        return;
       case 'instanceStartFailed':
         lifecycle.startFailed(input.id, input.reason, input.isNodeUnable, nowMs);
         return;

@@ -44,6 +44,8 @@ export type AgentInput =
       /** What this node cannot do for it. */
       readonly warning?: string | undefined;
     }
+  /** A start takes longer. `step`: what the node does now, such as `pulling busybox`. */
+  | { readonly type: 'instanceStartProgressed'; readonly id: string; readonly step: string }
   /** `isNodeUnable`: this node lacks something that the instance needs. Another may have it. */
   | {
       readonly type: 'instanceStartFailed';

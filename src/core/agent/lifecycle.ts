@@ -118,6 +118,13 @@ export class InstanceLifecycle {
     this.#health.begin(instance, endpoints, nowMs);
   }
 
+  /** After a failure, the reason stays: it says more than the step. */
+  startProgressed(id: string, step: string, nowMs: number): void {
+    const instance = this.#instances.get(id);
+    if (instance?.state === 'STARTING' && instance.report.reason === '')
+      instance.setState('STARTING', nowMs, { reason: step });
+  }
+
   startFailed(id: string, reason: string, isNodeUnable: boolean, nowMs: number): void {
     const instance = this.#effectEnded(id);
     if (!instance) return;
