@@ -1,13 +1,12 @@
 /** Connects a command to its orchestrator. */
 import type { Command } from 'commander';
 import { CodedError } from '../core/model/errors.ts';
-import { ApiClient } from './api/api-client.ts';
+import type { ApiClient } from './api/api-client.ts';
 import { ApiTransport } from './api/transport.ts';
 import type { ClusterPath } from './context/cluster-path.ts';
 import { saveServers } from './context/config-file.ts';
 import { type ConnectionFlags, chooseTarget, type OrchestratorTarget } from './context/target.ts';
 import { HintedError } from './hinted-error.ts';
-import { explainMissing } from './missing.ts';
 import { printable, type Shell } from './shell.ts';
 
 interface GlobalFlags extends ConnectionFlags {
@@ -15,10 +14,19 @@ interface GlobalFlags extends ConnectionFlags {
 }
 
 /** Runs `work` with a client for the chosen orchestrator, then closes the client. */
-export async function withClient<T>(
+export function withClient<T>(
   shell: Shell,
   command: Command,
   work: (client: ApiClient) => Promise<T>,
+): Promise<T> {
+  return withTransport(shell, command, async (transport) => work(await clientOf(transport)));
+}
+
+/** The same without the client, whose schemas take long to load. */
+export async function withTransport<T>(
+  shell: Shell,
+  command: Command,
+  work: (transport: ApiTransport) => Promise<T>,
 ): Promise<T> {
   const flags = command.optsWithGlobals<GlobalFlags>();
   const target = await chooseTarget(shell, flags);
@@ -26,15 +34,19 @@ export async function withClient<T>(
     retryMs: flags.requestTimeout,
     waiting: (reason) => void shell.stderr.write(`waiting: ${printable(reason)}\n`),
   });
-  const client = new ApiClient(transport);
   try {
-    return await work(client);
+    return await work(transport);
   } catch (error) {
-    throw explainSilence(transport.cluster, await explainMissing(client, error));
+    const { explainMissing } = await import('./missing.ts');
+    throw explainSilence(transport.cluster, await explainMissing(await clientOf(transport), error));
   } finally {
-    await client.close();
+    await transport.close();
     await remember(shell, target, transport.servers);
   }
+}
+
+async function clientOf(transport: ApiTransport): Promise<ApiClient> {
+  return new (await import('./api/api-client.ts')).ApiClient(transport);
 }
 
 /** The general hint is about the connection to the server, which works here. */

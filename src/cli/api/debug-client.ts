@@ -5,7 +5,6 @@ import { controlFrame, dataFrames, END_OF_INPUT, parseFrame } from '../../format
 import { DebugSocket } from '../../formats/debug-socket.ts';
 import { Exit } from '../exit-codes.ts';
 import { HintedError } from '../hinted-error.ts';
-import { checkPrefix, nameOf } from '../kinds.ts';
 import { isErrorCode } from './failures.ts';
 import type { ApiTransport } from './transport.ts';
 
@@ -37,7 +36,7 @@ export class DebugClient {
     route: DebugRoute,
     query: URLSearchParams,
   ): Promise<DebugClient> {
-    const path = `/v1/debug/${encodeURIComponent(withFullKind(target))}/${route}?${query}`;
+    const path = `/v1/debug/${encodeURIComponent(await withFullKind(target))}/${route}?${query}`;
     const socket = await transport.openSocket(path, (webSocket) => new DebugSocket(webSocket));
     return new DebugClient(socket, transport.ended);
   }
@@ -97,7 +96,9 @@ export class DebugClient {
 }
 
 /** `svc/web` is `service/web` in the API. */
-function withFullKind(target: string): string {
+async function withFullKind(target: string): Promise<string> {
+  if (!target.includes('/')) return target;
+  const { checkPrefix, nameOf } = await import('../kinds.ts'); // it loads all schemas
   checkPrefix(target, ['instance', 'service']);
   const kind = (['instance', 'service'] as const).find((one) => nameOf(one, target) !== target);
   return kind ? `${kind}/${nameOf(kind, target)}` : target;

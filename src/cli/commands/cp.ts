@@ -5,7 +5,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { readTar, writeTar } from '../../formats/tar.ts';
 import { DebugClient } from '../api/debug-client.ts';
 import type { ApiTransport } from '../api/transport.ts';
-import { withClient } from '../connect.ts';
+import { withTransport } from '../connect.ts';
 import { copyFailure } from '../copy/copy-failure.ts';
 import { pack } from '../copy/pack.ts';
 import { targetOf, unpack } from '../copy/unpack.ts';
@@ -35,11 +35,11 @@ export function register(program: Command, shell: Shell): void {
   ).action((source: string, destination: string, _flags: unknown, called: Command) => {
     const [from, to] = [source, destination].map(remoteOf);
     if (from && !to)
-      return withClient(shell, called, ({ transport }) =>
+      return withTransport(shell, called, (transport) =>
         download(shell, transport, from, destination),
       );
     if (to && !from)
-      return withClient(shell, called, ({ transport }) => upload(shell, transport, source, to));
+      return withTransport(shell, called, (transport) => upload(shell, transport, source, to));
     throw new InvalidArgumentError('exactly one of the two paths has to be NAME:PATH');
   });
 }

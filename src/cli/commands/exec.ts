@@ -4,7 +4,7 @@ import { terminalTypeSchema } from '../../core/model/debug.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { writeBytes } from '../../formats/debug-frames.ts';
 import { DebugClient } from '../api/debug-client.ts';
-import { withClient } from '../connect.ts';
+import { withTransport } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { addExamples } from '../options.ts';
 import { reportError } from '../report-error.ts';
@@ -36,7 +36,7 @@ export function register(program: Command, shell: Shell): void {
     'tendril exec web -it -- sh',
     'tendril exec db -i -- psql < dump.sql',
   ).action(async (name: string, words: string[], flags: ExecFlags, called: Command) => {
-    const exitCode = await withClient(shell, called, async ({ transport }) => {
+    const exitCode = await withTransport(shell, called, async (transport) => {
       const session = await DebugClient.open(transport, name, 'exec', queryOf(shell, words, flags));
       return attach(shell, session, flags);
     }).catch((error: unknown) => {

@@ -6,7 +6,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 import { writeBytes } from '../../formats/debug-frames.ts';
 import { DebugClient } from '../api/debug-client.ts';
-import { withClient } from '../connect.ts';
+import { withTransport } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { HintedError } from '../hinted-error.ts';
 import { addExamples } from '../options.ts';
@@ -37,7 +37,7 @@ export function register(program: Command, shell: Shell): void {
   addExamples(command, 'tendril port-forward db 5432', 'tendril port-forward web 8080:http').action(
     (name: string, written: string[], _flags: unknown, called: Command) => {
       const pairs = written.map(parsePair);
-      return withClient(shell, called, async ({ transport }) => {
+      return withTransport(shell, called, async (transport) => {
         const servers: Server[] = [];
         try {
           for (const { local, remote } of pairs) {

@@ -3,14 +3,19 @@ import type { Command } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
 import { TOP_PATH, type TopView, topViewSchema } from '../../core/model/top.ts';
 import { accept } from '../api/accept.ts';
-import { withClient } from '../connect.ts';
-import { parseKind } from '../kinds.ts';
+import { withTransport } from '../connect.ts';
+import { findKind, parseKind } from '../kinds.ts';
 import { addExamples, addOutputOption, type OutputFormat } from '../options.ts';
 import { readableBytes, readableCpu, readablePercent } from '../output/amounts.ts';
 import { type Column, gridOf } from '../output/columns.ts';
 import { formatTable } from '../output/table.ts';
 import { printable, type Shell } from '../shell.ts';
 import { cellContext } from './get.ts';
+
+const KINDS = ['instance', 'node'] as const;
+
+/** In a cluster, each instance of the parent's service is a service: `parent:web-3`. */
+const OF_PARENT = /^parent:(.*)-[\d.]+$/;
 
 const instanceColumns: readonly Column<TopView['instances'][number]>[] = [
   { head: 'NAME', cell: (use) => use.id },
@@ -37,13 +42,15 @@ export function register(program: Command, shell: Shell): void {
       'Measures the CPU and the memory that instances or nodes use now, and lists the busiest first. ' +
         'CPU is in cores, and 250m is a quarter of a core (docs/debugging.md).',
     )
-    .argument('[kind]', 'instances or nodes', 'instances')
+    .argument('[kind]', 'instances or nodes; can be left out before a name', 'instances')
     .argument('[name]', 'only this instance, service, node or cluster');
   addOutputOption(command, ['table', 'json']);
-  addExamples(command, 'tendril top', 'tendril top nodes', 'tendril top instances web').action(
-    async (written: string, name: string | undefined, flags: { output: OutputFormat }, called) => {
-      const kind = parseKind(written, ['instance', 'node']);
-      const top = await withClient(shell, called, async ({ transport }) =>
+  addExamples(command, 'tendril top', 'tendril top nodes', 'tendril top web').action(
+    async (first: string, second: string | undefined, flags: { output: OutputFormat }, called) => {
+      const isName = second === undefined && !findKind(first, KINDS);
+      const kind = isName ? 'instance' : parseKind(first, KINDS);
+      const name = isName ? first : second;
+      const top = await withTransport(shell, called, async (transport) =>
         accept(topViewSchema, await transport.json('GET', TOP_PATH)),
       );
       for (const other of top.unanswered)
@@ -62,7 +69,9 @@ export function register(program: Command, shell: Shell): void {
         else shell.stdout.write(formatTable(gridOf(columns, uses, cellContext(shell, 'table'))));
       };
       const nodes = top.nodes.filter((use) => isWanted(use.name));
-      const instances = top.instances.filter((use) => isWanted(use.id, use.service, use.node));
+      const instances = top.instances.filter((use) =>
+        isWanted(use.id, use.node, use.service, use.service.replace(OF_PARENT, '$1')),
+      );
       if (kind === 'node') print(nodeColumns, nodes);
       else print(instanceColumns, instances);
     },
