@@ -74,6 +74,11 @@ export function writeFrame(stream: Writable, frame: Buffer): Promise<void> {
   return writeBytes(stream, Buffer.concat([length, frame]));
 }
 
+/** A full stream needs none. */
+export function sendHeartbeat(stream: Writable): void {
+  if (!stream.writableNeedDrain) void writeFrame(stream, controlFrame({ type: 'heartbeat' }));
+}
+
 /** Resolves when the stream can take more. A closed stream discards the bytes. */
 export async function writeBytes(stream: Writable, bytes: Uint8Array): Promise<void> {
   if (!stream.writable || stream.write(bytes)) return;

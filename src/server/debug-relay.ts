@@ -22,6 +22,7 @@ import {
   formatOrder,
   parseOrder,
   readFrames,
+  sendHeartbeat,
   writeFrame,
 } from '../formats/debug-frames.ts';
 import { DebugSocket, SOCKET_OPTIONS } from '../formats/debug-socket.ts';
@@ -53,8 +54,7 @@ export class DebugRelay {
     const target = targetOfUser(this.#context(), order.instance);
     this.#webSockets.handleUpgrade(request, request.socket, Buffer.alloc(0), (webSocket) => {
       let stream: Duplex | undefined;
-      const heartbeat = controlFrame({ type: 'heartbeat' });
-      const user = new DebugSocket(webSocket, () => stream && void writeFrame(stream, heartbeat));
+      const user = new DebugSocket(webSocket, () => stream && sendHeartbeat(stream));
       void user.send(controlFrame({ type: 'chosen', instance: target.instance }));
       this.#open(target, order)
         .then((opened) => {

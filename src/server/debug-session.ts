@@ -10,6 +10,7 @@ import {
   failureFrame,
   parseFrame,
   readFrames,
+  sendHeartbeat,
   writeBytes,
   writeFrame,
 } from '../formats/debug-frames.ts';
@@ -84,10 +85,22 @@ export class DebugSession {
     }
   }
 
+  /** While the command reads nothing, no heartbeat arrives. Then only sending shows a cut link. */
+  async #passInput(bytes: Buffer): Promise<void> {
+    const startTimer = (): (() => void) =>
+      this.#clock.startTimer(limits.debugHeartbeatMs, () => {
+        sendHeartbeat(this.#stream);
+        cancelTimer = startTimer();
+      });
+    let cancelTimer = startTimer();
+    await writeBytes(this.input, bytes);
+    cancelTimer();
+  }
+
   async #handle(bytes: Buffer): Promise<void> {
     const frame = parseFrame(bytes);
     if (frame?.type === 'input' && frame.bytes.length === 0) this.input.end();
-    else if (frame?.type === 'input') await writeBytes(this.input, frame.bytes);
+    else if (frame?.type === 'input') await this.#passInput(frame.bytes);
     else if (frame?.type === 'resize') {
       this.#size = frame;
       this.#resize?.(frame);

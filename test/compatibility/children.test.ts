@@ -35,6 +35,10 @@ test.each([
         await expect(
           deployment.api('root').logs(id, { follow: false, timestamps: true }).next(),
         ).rejects.toThrow(/release without --since|request is not valid/);
+      if (!names.includes('root')) {
+        const exec = await deployment.cli('--context', 'root', 'exec', 'web', '--', 'true');
+        expect(exec.stderr).toMatch(/has an older release; upgrade it first/);
+      }
       const processes = deployment.instanceProcesses();
 
       await deployment.api('root').scale('web', 4);

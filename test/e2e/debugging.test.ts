@@ -1,13 +1,13 @@
 /** `exec`, `cp`, `port-forward` and `top`, through a root and a cluster to a node (ADR 0033). */
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { RunningCli } from '../rig/running-cli.ts';
 import { PROGRAM } from '../rig/tendril-process.ts';
 
 const ECHO = `
@@ -42,19 +42,7 @@ afterAll(async () => {
 
 const cli = (...words: string[]) => site.cli('--context', 'root', ...words);
 
-/** A command line that runs on. */
-function begin(program: string, ...words: string[]) {
-  const child = spawn(program, words, { env: { ...site.env, TENDRIL_CONTEXT: 'root' } });
-  let shown = '';
-  for (const stream of [child.stdout, child.stderr])
-    stream.on('data', (bytes) => {
-      shown += bytes;
-    });
-  const shows = (pattern: RegExp) =>
-    site.until(`it shows ${pattern}`, () => pattern.exec(shown) ?? Promise.reject(shown), 10_000);
-  return { child, shows, exitCode: once(child, 'close').then(([code]) => code) };
-}
-const beginCli = (...words: string[]) => begin(process.execPath, PROGRAM, ...words);
+const beginCli = (...words: string[]) => RunningCli.start(site, ...words);
 
 test.each([
   ['the leader', ['--context', 'root']],
@@ -104,14 +92,15 @@ test('a viewer can use only top', async () => {
 
 test('a terminal follows the size of the local one, and gets Ctrl-C', async () => {
   const line = `tty; stty rows 31 cols 97; exec ${process.execPath} ${PROGRAM} exec web -it -- sh`;
-  const { child, exitCode, shows } = begin('script', '-qec', line, '/dev/null');
-  const [, device = ''] = await shows(/(\/dev\/pts\/\d+)[\s\S]*\$ /);
+  const terminal = new RunningCli(site, 'script', ['-qec', line, '/dev/null']);
+  const { child, exitCode } = terminal;
+  const [, device = ''] = await terminal.shows(/(\/dev\/pts\/\d+)[\s\S]*\$ /);
   child.stdin.write('while :; do stty size; sleep 0.05; done\n');
-  await shows(/31 97/);
+  await terminal.shows(/31 97/);
   execFileSync('stty', ['-F', device, 'rows', '40', 'cols', '120']);
-  await shows(/40 120/);
+  await terminal.shows(/40 120/);
   child.stdin.write('\x03');
-  await shows(/\^C[\s\S]*\$ /);
+  await terminal.shows(/\^C[\s\S]*\$ /);
   child.stdin.write('exit 5\n');
   expect(await exitCode).toBe(5);
 });

@@ -49,6 +49,7 @@ export type DebugOrder = z.output<typeof debugOrderSchema>;
 export const debugControlSchema = z.discriminatedUnion('type', [
   // Towards the node.
   z.object({ type: z.literal('resize'), ...terminalSize }),
+  // In both directions.
   z.object({ type: z.literal('heartbeat') }),
   // Towards the client, in this order. A session ends with `exited` or `failed`.
   z.object({ type: z.literal('chosen'), instance: z.string() }),
