@@ -109,6 +109,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./artifacts.ts')).artifacts,
   },
   {
+    name: 'exec',
+    summary: 'exec: time to the first prompt over three links of 20 ms; OpenSSH for comparison',
+    load: async () => (await import('./exec.ts')).exec,
+  },
+  {
     name: 'tasks',
     summary: 'tasks: order and speed of the queue, and processes on two nodes',
     load: async () => (await import('./tasks/tasks.ts')).tasks,
