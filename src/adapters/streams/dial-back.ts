@@ -48,6 +48,9 @@ function dial(url: URL, tls: ConnectionOptions): Promise<Duplex> {
     perMessageDeflate: false,
     maxPayload: limits.uplinkMessageBytes,
     handshakeTimeout: DIAL_TIMEOUT_MS,
+    // Masking protects proxies that read the bytes (RFC 6455, section 10.3). Mutual TLS has none.
+    // With a key of zeros, ws skips it at both ends: it took most of a worker's time.
+    generateMask: (key) => key.fill(0),
   });
   const stream = createWebSocketStream(webSocket);
   webSocket.once('close', () => stream.destroy());
