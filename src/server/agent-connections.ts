@@ -14,6 +14,7 @@ import type {
   NodeConnectionsComponents,
   ServeDebug,
 } from './node-connections.ts';
+import { allowOptimiser } from './optimiser.ts';
 
 /** Called for the first connection. */
 export type OpenConnections = (
@@ -79,6 +80,7 @@ export class AgentConnections {
 
   #opened(): Promise<NodeConnections> {
     const { address, agent, certificates, peerPort } = this.#init;
+    if (this.#opening === null) allowOptimiser();
     this.#opening ??= this.#open({
       clock: this.#clock,
       instances: connectedInstances(agent, certificates),

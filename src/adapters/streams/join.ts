@@ -1,10 +1,30 @@
-import { type Duplex, pipeline } from 'node:stream';
+import { type Duplex, finished } from 'node:stream';
 
-/** Passes data in both directions until one of the streams ends. */
+/** A stream of Node.js waits after 16 KiB. Then each frame of a tunnel would be written alone. */
+const WAITING_BYTES = 256 * 1024;
+
+/** Passes data in both directions until both have ended, or one of the streams fails. */
 export function join(one: Duplex, other: Duplex, ended: () => void = () => undefined): void {
-  pipeline(one, other, one, () => {
+  let open = 2;
+  const finish = (error?: Error | null): void => {
+    if (open === 0) return;
+    open = error ? 0 : open - 1;
+    if (open > 0) return;
     one.destroy();
     other.destroy();
     ended();
-  });
+  };
+  for (const [from, to] of [
+    [one, other],
+    [other, one],
+  ] as const) {
+    finished(from, finish);
+    from.on('data', (bytes: Uint8Array) => {
+      if (!to.write(bytes) && to.writableLength > WAITING_BYTES) from.pause();
+    });
+    to.on('drain', () => from.resume());
+    if (from.readableEnded) to.end();
+    else from.once('end', () => to.end());
+    from.resume();
+  }
 }

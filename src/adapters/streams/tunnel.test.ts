@@ -1,17 +1,16 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
-import { type AddressInfo, connect, createServer as createListener, type Socket } from 'node:net';
-import { Duplex, duplexPair } from 'node:stream';
-import { text } from 'node:stream/consumers';
+import { type AddressInfo, connect, createServer as createListener } from 'node:net';
+import { duplexPair } from 'node:stream';
+import { buffer, text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { limits } from '../../core/base/limits.ts';
 import { KEY, SERVICE } from '../../core/model/connections.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { acceptTunnel, type StreamRequest, serveTunnel, Tunnel } from './tunnel.ts';
 
 const server = createServer();
-/** A tunnel goes over WebSockets and TLS, which are no sockets of the kernel. */
-const plain = (socket: Socket) => Duplex.from({ readable: socket, writable: socket });
 
 let tunnel: Tunnel;
 beforeAll(async () => {
@@ -25,10 +24,10 @@ beforeAll(async () => {
       }
     }),
   );
-  const listener = createListener((socket) => server.emit('connection', plain(socket)));
+  const listener = createListener((socket) => server.emit('connection', socket));
   await once(listener.listen(0, '127.0.0.1'), 'listening');
   const { port } = listener.address() as AddressInfo;
-  tunnel = await Tunnel.request(plain(connect(port, '127.0.0.1')), 'child');
+  tunnel = await Tunnel.request(connect(port, '127.0.0.1'), 'child');
   listener.close();
 });
 afterAll(() => {
@@ -87,4 +86,29 @@ test('a stream that has ended meanwhile can still be accepted and refused', asyn
   const [request] = requests;
   await vi.waitUntil(() => request?.accept().destroyed);
   request?.refuse(new CodedError('unavailable', 'too late'));
+});
+
+/** `duplexPair` has no buffers: a write ends when the other end has read it. */
+test('both ends can write much at the same time', async () => {
+  const data = Buffer.alloc(2 * limits.tunnelWindowBytes);
+  const [near, far] = duplexPair();
+  serveTunnel(far, (request) => request.accept().end(data).resume());
+  const session = new Tunnel(near);
+  const exchange = async () => (await buffer((await session.open({})).stream.end(data))).length;
+  expect(await Promise.all([exchange(), exchange()])).toEqual([data.length, data.length]);
+  session.close();
+});
+
+test('U3: readers that have stopped take little memory, and delay no other stream', async () => {
+  const data = Buffer.alloc(2 * limits.tunnelWindowBytes);
+  const [near, far] = duplexPair();
+  serveTunnel(far, (request) => request.accept().end(data).resume());
+  const session = new Tunnel(near);
+  const stopped = await Promise.all(Array.from({ length: 200 }, () => session.open({})));
+  for (const { stream } of stopped) stream.write(data);
+  const { stream } = await session.open({});
+  expect((await buffer(stream.end())).length).toBe(data.length);
+  const unreadBytes = stopped.reduce((sum, one) => sum + one.stream.readableLength, 0);
+  expect(unreadBytes).toBeLessThan(3 * limits.tunnelUnreadBytes);
+  session.close();
 });

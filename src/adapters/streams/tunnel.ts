@@ -9,15 +9,16 @@ import {
   connect,
   constants,
   createServer,
-  type Http2Session,
   type IncomingHttpHeaders,
   type OutgoingHttpHeaders,
   type ServerHttp2Stream,
 } from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { limits } from '../../core/base/limits.ts';
+import { FIRST_WINDOWS } from '../../core/connections/receive-windows.ts';
 import { TUNNEL_PATH } from '../../core/model/connections.ts';
 import { CodedError, ERRORS } from '../../core/model/errors.ts';
+import { FlowControl } from './flow-control.ts';
 
 const PROTOCOL = 'tendril-tunnel';
 
@@ -26,15 +27,9 @@ const CODE_HEADER = 'tendril-error';
 /** What it concerns, URL-encoded. */
 const PROBLEM_HEADER = 'tendril-problem';
 
-/** On a link with a long round trip, the window limits the speed. */
-const settings = { initialWindowSize: limits.tunnelWindowBytes };
+const settings = { initialWindowSize: FIRST_WINDOWS.streamBytes };
 /** Above this, Node.js would refuse streams. Their own limits are lower. */
 const maxSessionMemory = 4_096; // MB
-
-/** All streams share this window. Data that waits in one of them does not count. */
-function widen(session: Http2Session): void {
-  session.setLocalWindowSize(limits.tunnelWindowBytes);
-}
 
 export interface OpenedStream {
   readonly stream: Duplex;
@@ -45,26 +40,25 @@ export interface OpenedStream {
 export class Tunnel {
   readonly #session: ClientHttp2Session;
   readonly #checks: NodeJS.Timeout;
-  #openStreams = 0;
+  readonly #flow: FlowControl;
 
   /** `connection`: the other end has called `serveTunnel` with it. */
   constructor(connection: Duplex) {
+    const flow = new FlowControl(connection);
+    this.#flow = flow;
     this.#session = connect('http://tunnel', {
-      createConnection: () => connection,
+      createConnection: () => flow,
       maxSessionMemory,
       settings,
     });
-    this.#session.once('connect', () => widen(this.#session));
+    this.#session.once('connect', () => flow.control(this.#session));
     this.#session.on('error', () => this.#session.destroy());
-    this.#checks = setInterval(() => this.#openStreams > 0 && this.#check(), limits.tunnelCheckMs);
+    this.#checks = setInterval(() => flow.openStreams > 0 && this.#check(), limits.tunnelCheckMs);
     this.#checks.unref();
     this.#session.once('close', () => clearInterval(this.#checks));
   }
 
-  /**
-   * Asks an HTTP server at the other end for a tunnel. Rejects with a `CodedError`. `connection`:
-   * no `Socket`, because HTTP/2 would bypass its buffer, and miss bytes that came with the answer.
-   */
+  /** Asks an HTTP server at the other end for a tunnel. Rejects with a `CodedError`. */
   static request(connection: Duplex, host: string): Promise<Tunnel> {
     return new Promise((resolve, reject) => {
       const fail = (problem: string): void => {
@@ -105,10 +99,7 @@ export class Tunnel {
         { ':method': 'CONNECT', ':authority': 'service', ...headers },
         { endStream: false },
       );
-      this.#openStreams += 1;
-      stream.once('close', () => {
-        this.#openStreams -= 1;
-      });
+      this.#flow.add(stream);
       stream.setTimeout(timeoutMs, () => {
         stream.close(constants.NGHTTP2_CANCEL);
         this.#check();
@@ -136,10 +127,16 @@ export class Tunnel {
     this.#session.destroy();
   }
 
-  /** A link that is cut gives no sign, so the other end has to answer. */
+  /**
+   * A link that is cut gives no sign, so the other end has to send something. On a slow link, the
+   * answer to the ping may wait behind data.
+   */
   #check(): void {
     if (this.isClosed) return;
-    const timer = setTimeout(() => this.#session.destroy(), limits.tunnelAnswerMs);
+    const before = this.#flow.receivedBytes;
+    const timer = setTimeout(() => {
+      if (this.#flow.receivedBytes === before) this.#session.destroy();
+    }, limits.tunnelAnswerMs);
     this.#session.ping(() => clearTimeout(timer));
   }
 }
@@ -187,7 +184,7 @@ export function serveTunnel(
   connection: Duplex,
   requested: (request: StreamRequest) => void,
 ): () => void {
-  connection.on('error', () => connection.destroy());
+  const flow = new FlowControl(connection);
   let end = (): void => undefined;
   const server = createServer({
     maxSessionMemory,
@@ -195,11 +192,12 @@ export function serveTunnel(
   });
   server.on('session', (session) => {
     session.on('error', () => session.destroy());
-    widen(session);
+    flow.control(session);
     end = () => session.close();
   });
   server.on('stream', (stream: ServerHttp2Stream, headers) => {
     stream.on('error', () => stream.destroy());
+    flow.add(stream);
     requested({
       headers,
       accept: (answer = {}) => {
@@ -219,6 +217,6 @@ export function serveTunnel(
       },
     });
   });
-  server.emit('connection', connection);
+  server.emit('connection', flow);
   return () => end();
 }

@@ -7,10 +7,15 @@ export const connectionLimits = {
   /** Connections over one tunnel at the same time. Protects the memory of both ends. */
   tunnelStreams: 10_000,
   /**
-   * Data of one stream that waits for its reader. Protects the memory of both ends from slow
-   * readers.
+   * Data of a tunnel on its way, and data of one stream that waits for its reader. Protects the
+   * memory of both ends.
    */
   tunnelWindowBytes: 4 * 1024 * 1024,
+  /**
+   * Unread data of all streams of a tunnel. Above it, each stream may have only 64 KiB. Protects
+   * the memory from readers that have stopped.
+   */
+  tunnelUnreadBytes: 16 * 1024 * 1024,
   /** Time until the other end of a tunnel answers. Protects waiting programs. */
   tunnelOpenMs: 10_000,
   /** Ports that one service publishes. Protects the size of its spec. */

@@ -1,0 +1,106 @@
+/** The connection below one end of a tunnel, and the windows of the HTTP/2 session over it. */
+import type { Http2Session, Http2Stream } from 'node:http2';
+import { Duplex } from 'node:stream';
+import { limits } from '../../core/base/limits.ts';
+import {
+  FIRST_WINDOWS,
+  type ReceiveWindows,
+  resizeWindows,
+} from '../../core/connections/receive-windows.ts';
+
+/** The largest write. A WebSocket sends each as one message, and messages have a limit. */
+const WRITE_BYTES = 256 * 1024;
+
+export class FlowControl extends Duplex {
+  /** Grows as long as the other end sends anything. */
+  receivedBytes = 0;
+  readonly #connection: Duplex;
+  readonly #streams = new Set<Http2Stream>();
+  #session: Http2Session | null = null;
+  #windows = FIRST_WINDOWS;
+  /** The next ping is due when `receivedBytes` has reached it. */
+  #nextSampleBytes = Number.POSITIVE_INFINITY;
+
+  constructor(connection: Duplex) {
+    // Node.js does not read from a session while it writes to it. If both ends write more than the
+    // buffers between them hold, both wait for ever. So this buffer holds a whole window.
+    super({ readableHighWaterMark: 2 * limits.tunnelWindowBytes });
+    this.#connection = connection;
+    connection.on('data', (bytes: Buffer) => this.#receive(bytes));
+    connection.once('end', () => this.push(null));
+    connection.on('error', () => this.destroy());
+    connection.once('close', () => this.destroy());
+    if (connection.destroyed) process.nextTick(() => this.destroy());
+  }
+
+  get openStreams(): number {
+    return this.#streams.size;
+  }
+
+  /** The first ping finds empty queues. */
+  control(session: Http2Session): void {
+    this.#session = session;
+    this.#sample(session);
+  }
+
+  add(stream: Http2Stream): void {
+    this.#streams.add(stream);
+    stream.once('close', () => this.#streams.delete(stream));
+  }
+
+  override _read(): void {
+    this.#connection.resume();
+  }
+
+  /** HTTP/2 writes the header and the data of each frame apart. Each would cost a system call. */
+  override _writev(pieces: { chunk: Buffer }[], done: (error?: Error | null) => void): void {
+    const bytes = Buffer.concat(pieces.map(({ chunk }) => chunk));
+    // A write to TLS can deliver received data at once. Node.js aborts the process if a session
+    // gets data inside its own write.
+    setImmediate(() => this.#send(bytes, done));
+  }
+
+  override _final(done: () => void): void {
+    this.#connection.end(done);
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#connection.destroy();
+    done(error);
+  }
+
+  #send(bytes: Buffer, done: (error?: Error | null) => void): void {
+    let rest = bytes;
+    for (; rest.length > WRITE_BYTES; rest = rest.subarray(WRITE_BYTES))
+      this.#connection.write(rest.subarray(0, WRITE_BYTES));
+    this.#connection.write(rest, done);
+  }
+
+  #receive(bytes: Buffer): void {
+    this.receivedBytes += bytes.length;
+    if (this.#session && this.receivedBytes >= this.#nextSampleBytes) this.#sample(this.#session);
+    if (!this.push(bytes)) this.#connection.pause();
+  }
+
+  #sample(session: Http2Session): void {
+    if (session.destroyed) return;
+    const before = this.receivedBytes;
+    this.#nextSampleBytes = Number.POSITIVE_INFINITY;
+    session.ping((error, roundTripMs) => {
+      if (error || session.destroyed) return;
+      let unreadBytes = 0;
+      for (const stream of this.#streams) unreadBytes += stream.readableLength;
+      const sample = { roundTripMs, receivedBytes: this.receivedBytes - before, unreadBytes };
+      this.#announce(session, resizeWindows(this.#windows, sample));
+      this.#nextSampleBytes = this.receivedBytes + this.#windows.sessionBytes / 4;
+    });
+  }
+
+  #announce(session: Http2Session, windows: ReceiveWindows): void {
+    const { sessionBytes, streamBytes } = windows;
+    if (sessionBytes !== this.#windows.sessionBytes) session.setLocalWindowSize(sessionBytes);
+    if (streamBytes !== this.#windows.streamBytes)
+      session.settings({ initialWindowSize: streamBytes });
+    this.#windows = windows;
+  }
+}
