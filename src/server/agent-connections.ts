@@ -121,9 +121,10 @@ function connectedInstances(
       const port = ports.find(
         (one) => one.protocol === protocol && (wanted === undefined || one.name === wanted),
       );
-      return agent()
-        .reports.get(id)
-        ?.endpoints.find(({ name }) => name === port?.name);
+      const report = agent().reports.get(id);
+      // Other nodes may have an old list, with an instance that stops or fails its checks.
+      if (report?.state !== 'RUNNING' || report.ready === false) return undefined;
+      return report.endpoints.find(({ name }) => name === port?.name);
     },
     certificateFor: (id, host) => {
       const [assignment] = agent().assignmentsOf(id);

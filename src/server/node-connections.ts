@@ -35,7 +35,7 @@ import { ServiceConnections } from './service-connections.ts';
 
 /** What the agent knows of its instances. */
 export interface ConnectedInstances {
-  /** Where this instance of the node listens. */
+  /** Where this instance of the node listens. Undefined: it is not ready, or has no such port. */
   endpointOf(instance: string, port: TargetPort): Endpoint | undefined;
   /** How it uses the service. */
   useOf(instance: string, service: string): ServiceSpec['uses'][number] | undefined;
@@ -200,7 +200,7 @@ export class NodeConnections {
     const endpoint = this.#components.instances.endpointOf(instance, port);
     if (!endpoint) {
       const name = port.name === undefined ? '' : ` ${port.name}`;
-      throw new CodedError('not_found', `${port.protocol} port${name} of ${instance}`);
+      throw new CodedError('not_found', `a ready ${port.protocol} port${name} of ${instance}`);
     }
     return port.protocol === 'udp' ? dialUdp(endpoint.port) : dialTcp('127.0.0.1', endpoint.port);
   }

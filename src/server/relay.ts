@@ -34,6 +34,7 @@ import {
   readyInstances,
   runsOnDemand,
   type ServiceUse,
+  targetOf,
   targetsFor,
 } from '../core/orchestrator/used-services.ts';
 import type { ViewContext } from '../core/orchestrator/views.ts';
@@ -192,9 +193,9 @@ export class Relay implements Subsystem {
     const ready = () => readyForUsers(this.#context(), service);
     if (ready().length === 0) await this.#wake(service, () => ready().length > 0);
     if (ready().length > 0 || !service.startsWith(ABOVE))
-      return ready().map(({ id }) => ({ id, isHere: false }));
+      return ready().map((instance) => targetOf(this.#context(), instance, null));
     const above = await listTargets(await this.#toParent.get(), undefined, service);
-    return above.map(({ id }) => ({ id: ABOVE + id, isHere: false }));
+    return above.map((one) => ({ ...one, id: ABOVE + one.id, isHere: false }));
   }
 
   async #connectUser(

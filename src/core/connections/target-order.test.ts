@@ -31,3 +31,9 @@ test('an instance that has not answered is tried last for a while', () => {
   expect(order('nearest', 0, 10)).toBe('here near far');
   expect(orderTargets([], 'any', () => NEW_TARGET, { nowMs: 0, turn: 1 })).toEqual([]);
 });
+
+test('an instance on a silent node is tried last', () => {
+  const listed = [{ id: 'silent', isHere: false, isSilent: true }, ...targets];
+  const ordered = orderTargets(listed, 'round-robin', () => NEW_TARGET, { nowMs: 0, turn: 0 });
+  expect(ordered.map(({ id }) => id)).toEqual(['far', 'near', 'here', 'silent']);
+});

@@ -19,9 +19,9 @@ export function orderTargets(
   { nowMs, turn }: { readonly nowMs: number; readonly turn: number },
 ): readonly ServiceTarget[] {
   const first = targets.length === 0 ? 0 : turn % targets.length;
-  const rank = ({ id, isHere }: ServiceTarget): number => {
+  const rank = ({ id, isHere, isSilent }: ServiceTarget): number => {
     const { avoidedUntilMs, delayMs } = recordOf(id);
-    if (avoidedUntilMs > nowMs) return Number.MAX_VALUE;
+    if (isSilent || avoidedUntilMs > nowMs) return Number.MAX_VALUE;
     if (choose === 'round-robin') return 0;
     if (isHere) return -1;
     return choose === 'nearest' ? delayMs : 0;

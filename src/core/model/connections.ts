@@ -49,6 +49,8 @@ const serviceTargetSchema = z.object({
   id: z.string(),
   /** Whether the asking child runs it. */
   isHere: z.boolean(),
+  /** The orchestrator does not hear its node or cluster. A direct way may still work. */
+  isSilent: z.optional(z.boolean()),
 });
 export type ServiceTarget = z.output<typeof serviceTargetSchema>;
 export const serviceTargetsSchema = z.array(serviceTargetSchema);

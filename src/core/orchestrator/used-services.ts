@@ -1,6 +1,7 @@
 /** Where an instance may connect to, because its service declares it (ADR 0031). */
 import { ABOVE, type ServiceTarget } from '../model/connections.ts';
 import { CodedError } from '../model/errors.ts';
+import { isSilent } from './failure-detection.ts';
 import type { InstanceRecord, ServiceRecord } from './records.ts';
 import { assignmentOf, parentKey } from './services.ts';
 import type { OrchestratorState } from './state.ts';
@@ -46,11 +47,22 @@ export function targetsFor(
   above: readonly ServiceTarget[],
 ): readonly ServiceTarget[] {
   const here = (found: readonly InstanceRecord[]): ServiceTarget[] =>
-    found.map((instance) => ({ id: instance.id, isHere: instance.child === child }));
+    found.map((instance) => targetOf(context, instance, child));
   if (instances !== null) return here(instances);
-  return above.flatMap(({ id, isHere }) =>
-    isHere ? here(readyCopies(context, id)) : [{ id: `${ABOVE}${id}`, isHere: false }],
+  return above.flatMap((one) =>
+    one.isHere ? here(readyCopies(context, one.id)) : [{ ...one, id: ABOVE + one.id }],
   );
+}
+
+/** `asking`: the child that wants to connect. Null: this orchestrator, for a user. */
+export function targetOf(
+  { nowMs, observations }: ViewContext,
+  { child, id }: InstanceRecord,
+  asking: string | null,
+): ServiceTarget {
+  const link = observations.children.get(child ?? '');
+  const isHeard = link !== undefined && link.session !== null && !isSilent(link, nowMs);
+  return { id, isHere: child === asking, ...(!isHeard && { isSilent: true }) };
 }
 
 /** Whether the service has no instance while it has no users. */
@@ -83,6 +95,6 @@ export function readyInstances(
   return state.instancesOf(key).filter((instance) => {
     const report = observations.reportOf(instance);
     const isReady = report?.state === 'RUNNING' && report.ready !== false;
-    return instance.child !== null && isReady && report.endpoints.length > 0;
+    return instance.leaving === null && isReady && report.endpoints.length > 0;
   });
 }
