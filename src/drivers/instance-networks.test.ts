@@ -19,6 +19,7 @@ async function startNode(on: MemoryDisk, obstacle: string | null = null) {
   const networks = new InstanceNetworks({
     connect: () => Promise.reject(new Error('no instance connects')),
     forget: () => undefined,
+    readRemoteUsers: async () => new Map(),
     listen: async (place) => {
       listening.push(`${place.host}:${place.port}`);
       return { close: () => undefined };

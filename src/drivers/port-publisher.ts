@@ -26,7 +26,11 @@ export interface PortPublisherComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   /** To a ready instance. `host`: its node ends TLS for this name. */
-  readonly connect: (service: string, host: string | undefined) => Promise<Duplex>;
+  readonly connect: (
+    service: string,
+    host: string | undefined,
+    user: UserConnection,
+  ) => Promise<Duplex>;
   readonly listen: (
     port: number,
     accept: (user: UserConnection) => void,
@@ -166,7 +170,7 @@ class PortListener {
       return;
     }
     const { host, port, proxyProtocol, service } = published;
-    const stream = await connect(service, host);
+    const stream = await connect(service, host, user);
     if (proxyProtocol) {
       const { localAddress = '', remoteAddress = '', remotePort = 0 } = user;
       const from = { address: remoteAddress, port: remotePort };

@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream';
 import * as z from 'zod/mini';
 import { parseJson } from '../core/base/parse-json.ts';
 import type { Assignment } from '../core/model/messages.ts';
+import type { UserConnections } from '../core/model/self-organising.ts';
 import type { PortProtocol } from '../core/model/service.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { Store } from '../ports/store.ts';
@@ -28,6 +29,8 @@ export interface ServiceProxySupport {
   readonly connect: (instance: string, service: string, protocol: PortProtocol) => Promise<Duplex>;
   /** The instance has ended. */
   readonly forget: (instance: string) => void;
+  /** By instance: its users since the last call that have come through Tendril. */
+  readonly readRemoteUsers: () => Promise<ReadonlyMap<string, UserConnections>>;
   readonly listen: (
     place: Pick<ServicePlace, 'host' | 'port'>,
     accept: (connection: Duplex, protocol: PortProtocol) => void,

@@ -65,6 +65,7 @@ export function testDriver(
       services: {
         connect: () => Promise.reject(new Error('no service is used')),
         forget: nothing,
+        readRemoteUsers: async () => new Map(),
         listen: () => Promise.reject(new Error('no service is used')),
         join: nothing,
       },

@@ -6,6 +6,7 @@
 import { SerialQueue } from '../async/serial-queue.ts';
 import type { AgentInput } from '../core/agent/contract.ts';
 import { ok, type Result, refused } from '../core/base/result.ts';
+import { withRemoteUsers } from '../core/connections/remote-users.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { Assignment } from '../core/model/messages.ts';
 import type { UserConnections } from '../core/model/self-organising.ts';
@@ -17,6 +18,7 @@ import type { ListeningProcess } from '../ports/runtime.ts';
 import { logDefect } from './log-defect.ts';
 import type { NodeRuntimes } from './node-runtimes.ts';
 import { ProxiedProbe } from './proxied-probe.ts';
+import type { ServiceProxySupport } from './service-proxy.ts';
 
 /** If an instance cannot be watched, it is tried again after this time. */
 const RETRY_EACH_MS = 30_000;
@@ -26,6 +28,7 @@ export interface UsageMeterComponents {
   readonly logger: Logger;
   readonly runtimes: Pick<NodeRuntimes, 'get'>;
   readonly meter: Pick<Meter, 'resourceUse'>;
+  readonly services: Pick<ServiceProxySupport, 'readRemoteUsers'>;
   /** Rejects if users cannot be measured on this machine. */
   readonly openLatencyProbe: () => Promise<LatencyProbe>;
 }
@@ -53,8 +56,13 @@ export class UsageMeter {
       const ids = new Set(assignments.map(({ id }) => id));
       for (const id of [...this.#watches.keys()]) if (!ids.has(id)) await this.#unwatch(id);
       if (ids.size === 0) await this.#closeProbe();
-      const users = await Promise.all(
+      const measured = await Promise.all(
         assignments.map(async (one) => [one.id, await this.#usersOf(one)] as const),
+      );
+      const remote = await this.#components.services.readRemoteUsers();
+      const users = measured.map(
+        ([id, found]) =>
+          [id, found.ok ? ok(withRemoteUsers(found.value, remote.get(id))) : found] as const,
       );
       const resources = await this.#components.meter.resourceUse();
       return { type: 'usageMeasured', resources, users: new Map(users) };

@@ -18,7 +18,7 @@ import { allowOptimiser } from './optimiser.ts';
 
 /** Called for the first connection. */
 export type OpenConnections = (
-  components: Pick<NodeConnectionsComponents, 'clock' | 'instances' | 'peerUrl'>,
+  components: Pick<NodeConnectionsComponents, 'address' | 'clock' | 'instances' | 'peerUrl'>,
 ) => Promise<NodeConnections>;
 
 export interface AgentConnectionsInit {
@@ -51,6 +51,7 @@ export class AgentConnections {
     this.support = {
       connect: async (...use) => (await this.#opened()).connect(...use),
       forget: (instance) => void this.#opening?.then((opened) => opened.forget(instance)),
+      readRemoteUsers: async () => (await this.#opening)?.remoteUsers.read() ?? new Map(),
       listen: listenForBoth,
       join,
     };
@@ -82,6 +83,7 @@ export class AgentConnections {
     const { address, agent, certificates, peerPort } = this.#init;
     if (this.#opening === null) allowOptimiser();
     this.#opening ??= this.#open({
+      address,
       clock: this.#clock,
       instances: connectedInstances(agent, certificates),
       peerUrl: () => (peerPort === 0 ? null : `https://${address()}:${peerPort}`),
@@ -126,6 +128,7 @@ function connectedInstances(
       if (report?.state !== 'RUNNING' || report.ready === false) return undefined;
       return report.endpoints.find(({ name }) => name === port?.name);
     },
+    isMeasured: (id) => specsOf(id).some(({ selfOrganising }) => selfOrganising),
     certificateFor: (id, host) => {
       const [assignment] = agent().assignmentsOf(id);
       return assignment ? certificates.find(assignment, host) : null;

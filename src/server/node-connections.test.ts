@@ -21,6 +21,7 @@ const fingerprint = ({ keyPem }: ChildIdentity) => keyFingerprint(keyPem);
 /** The instance that the orchestrator knows as `db-1`, and its node has under this id. */
 let copy: string;
 let shops: NodeConnections;
+let dbs: NodeConnections;
 let cutOrchestrator: () => void;
 let close: () => void;
 
@@ -30,10 +31,11 @@ beforeEach(async () => {
   const program = createServer((socket) => socket.end('hello')).listen(0, '127.0.0.1');
   await once(program, 'listening');
   const { address, port } = program.address() as AddressInfo;
-  const none = { certificateFor: () => null, useOf: () => undefined };
+  const none = { certificateFor: () => null, useOf: () => undefined, isMeasured: () => true };
   const peers = await listenToPeers(0, (socket) => dbs.servePeer(socket));
   const endpoint = { name: 'sql', address, port };
-  const dbs = new NodeConnections({
+  dbs = new NodeConnections({
+    address: () => '10.0.2.1',
     clock,
     identity: () => dbNode,
     instances: { ...none, endpointOf: (id) => (id === copy ? endpoint : undefined) },
@@ -57,6 +59,7 @@ beforeEach(async () => {
     else request.accept().end(JSON.stringify([{ id: 'db-1', isHere: false }]));
   });
   shops = new NodeConnections({
+    address: () => '10.0.1.1',
     clock,
     identity: () => shopNode,
     instances: { ...none, endpointOf: () => undefined },
@@ -87,4 +90,15 @@ test('a connection finds the copy that has replaced the one of the session', asy
   expect(await answer()).toBe('hello');
   copy = 'copy-2';
   expect(await answer()).toBe('hello');
+});
+
+test('the node of an instance counts users at their origin, with the whole way', async () => {
+  await answer();
+  const origin = { address: '203.0.113.7', roundTripMs: 80 };
+  await text(await shops.connectUser('db', undefined, origin));
+  await text(await shops.connectUser('db', undefined, { ...origin, address: 'nonsense' }));
+  const [node, user, ...others] = dbs.remoteUsers.read().get(copy)?.roundTrips ?? [];
+  expect([node?.address, user?.address, others]).toEqual(['10.0.1.1', '203.0.113.7', []]);
+  expect(node?.latencyMs).toBeGreaterThan(0);
+  expect(user?.latencyMs).toBeGreaterThan(80);
 });

@@ -14,11 +14,16 @@ import {
 import type { ChildIdentity } from '../adapters/tls/dial.ts';
 import { secureAsServer } from '../adapters/tls/peer-tls.ts';
 import { limits } from '../core/base/limits.ts';
+import { addressBytes } from '../core/base/networks.ts';
+import { RemoteUsers } from '../core/connections/remote-users.ts';
 import {
   type ConnectionView,
   HOST,
   INSTANCE,
   KEY,
+  ORIGIN,
+  ORIGIN_MS,
+  type Origin,
   PEER,
   PORT,
   PROTOCOL,
@@ -37,6 +42,8 @@ import { ServiceConnections } from './service-connections.ts';
 export interface ConnectedInstances {
   /** Where this instance of the node listens. Undefined: it is not ready, or has no such port. */
   endpointOf(instance: string, port: TargetPort): Endpoint | undefined;
+  /** Whether its users are measured, because its service organises itself. */
+  isMeasured(instance: string): boolean;
   /** How it uses the service. */
   useOf(instance: string, service: string): ServiceSpec['uses'][number] | undefined;
   /** With which this node ends TLS for users of the host. Null: the program does. */
@@ -51,11 +58,14 @@ export interface NodeConnectionsComponents {
   readonly openTunnel: () => Promise<Tunnel>;
   readonly identity: () => ChildIdentity;
   readonly instances: ConnectedInstances;
+  /** Of this machine. */
+  readonly address: () => string;
   /** Where other nodes can dial this one, as a URL. Null: nowhere. */
   readonly peerUrl: () => string | null;
 }
 
 export class NodeConnections {
+  readonly remoteUsers = new RemoteUsers();
   readonly #components: NodeConnectionsComponents;
   readonly #tunnel: KeptTunnel;
   readonly #used = new Map<string, Map<string, ServiceConnections>>();
@@ -73,12 +83,14 @@ export class NodeConnections {
   connect(instance: string, service: string, protocol: PortProtocol): Promise<Duplex> {
     const { choose = 'any', port: name } =
       this.#components.instances.useOf(instance, service) ?? {};
-    return this.#connectionsOf(instance, service).connect(choose, { protocol, name });
+    const origin = { address: this.#components.address(), roundTripMs: 0 };
+    return this.#connectionsOf(instance, service).connect(choose, { protocol, name, origin });
   }
 
   /** For a user of a published port. `host`: the user speaks TLS with it. */
-  connectUser(service: string, host: string | undefined): Promise<Duplex> {
-    return this.#connectionsOf(service, service).connect('nearest', { protocol: 'tcp', host });
+  connectUser(service: string, host: string | undefined, origin: Origin): Promise<Duplex> {
+    const port = { protocol: 'tcp', host, origin } as const;
+    return this.#connectionsOf(service, service).connect('nearest', port);
   }
 
   #connectionsOf(instance: string, service: string): ServiceConnections {
@@ -177,6 +189,7 @@ export class NodeConnections {
   }
 
   async #joinProgram(instance: string, request: StreamRequest, program: Duplex): Promise<void> {
+    this.#countUser(instance, request, program);
     const host = request.headers[HOST];
     const { instances } = this.#components;
     const certificate = host === undefined ? null : instances.certificateFor(instance, `${host}`);
@@ -193,6 +206,20 @@ export class NodeConnections {
       program.destroy();
       throw error;
     }
+  }
+
+  #countUser(instance: string, request: StreamRequest, program: Duplex): void {
+    if (!this.#components.instances.isMeasured(instance)) return;
+    const address = String(request.headers[ORIGIN]);
+    const originMs = Number(request.headers[ORIGIN_MS]);
+    if (addressBytes(address) === null || !(originMs >= 0 && originMs < limits.connectMs)) return;
+    const roundTripMs = () => {
+      const sessionMs = request.roundTripMs();
+      return sessionMs === null ? null : originMs + sessionMs;
+    };
+    const connection = { address, roundTripMs };
+    this.remoteUsers.opened(instance, connection);
+    program.once('close', () => this.remoteUsers.closed(instance, connection));
   }
 
   /** With an instance of this node. */

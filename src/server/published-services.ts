@@ -86,12 +86,21 @@ export class PublishedServices implements Subsystem {
   async #createPublisher(): Promise<PortPublisher> {
     const { PortPublisher } = await import('../drivers/port-publisher.ts');
     const { listenForUsers } = await import('../adapters/streams/user-listener.ts');
+    // koffi does not exist for all machines. There, only the way from here to the instance counts.
+    const { readRoundTripMs } = await import('../adapters/ebpf/socket-round-trip.ts').catch(() => ({
+      readRoundTripMs: () => null,
+    }));
     return new PortPublisher({
       ...this.#components,
       join,
       listen: (port, accept) => listenForUsers({ host: this.#host, port }, accept),
-      connect: async (service, host) =>
-        (await this.#connectionsOfLeader()).connectUser(service, host),
+      connect: async (service, host, user) => {
+        const origin = {
+          address: user.remoteAddress ?? '',
+          roundTripMs: readRoundTripMs(user) ?? 0,
+        };
+        return (await this.#connectionsOfLeader()).connectUser(service, host, origin);
+      },
       onClosed: (ports) => this.#components.driver.portsClosed(ports),
     });
   }
@@ -108,8 +117,10 @@ export class PublishedServices implements Subsystem {
     const connections = new NodeConnections({
       openTunnel: () => dialTunnel(url, identity.replica),
       identity: () => identity.replica,
+      address: () => host,
       clock,
       instances: {
+        isMeasured: () => false,
         endpointOf: () => undefined,
         certificateFor: () => null,
         useOf: () => undefined,

@@ -12,6 +12,8 @@ import {
   HOST,
   INSTANCE,
   KEY,
+  ORIGIN,
+  ORIGIN_MS,
   PEER,
   PORT,
   PROTOCOL,
@@ -124,10 +126,11 @@ export class TargetSession {
   }
 }
 
-function headersOf({ host, name, protocol }: TargetPort): Record<string, string> {
+function headersOf({ host, name, origin, protocol }: TargetPort): Record<string, string> {
   return {
     [PROTOCOL]: protocol,
     ...(name !== undefined && { [PORT]: name }),
     ...(host !== undefined && { [HOST]: host }),
+    ...(origin && { [ORIGIN]: origin.address, [ORIGIN_MS]: origin.roundTripMs.toFixed(1) }),
   };
 }

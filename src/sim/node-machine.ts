@@ -112,6 +112,7 @@ export function newAgent(
       services: {
         connect: () => Promise.reject(new Error('simulated programs do not connect')),
         forget: () => undefined,
+        readRemoteUsers: async () => new Map(),
         listen: async () => ({ port: 1, close: () => undefined }),
         join: () => undefined,
       },

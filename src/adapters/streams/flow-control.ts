@@ -37,6 +37,11 @@ export class FlowControl extends Duplex {
     return this.#streams.size;
   }
 
+  /** With empty queues. Null: the first ping has no answer yet. */
+  get roundTripMs(): number | null {
+    return this.#windows === FIRST_WINDOWS ? null : this.#windows.baseRoundTripMs;
+  }
+
   /** The first ping finds empty queues. */
   control(session: Http2Session): void {
     this.#session = session;

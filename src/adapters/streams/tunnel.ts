@@ -157,6 +157,8 @@ function problemIn({ [PROBLEM_HEADER]: text = '' }: IncomingHttpHeaders): string
 /** A stream that the other end wants to open. */
 export interface StreamRequest {
   readonly headers: IncomingHttpHeaders;
+  /** To the other end of the tunnel. Null: it is not measured yet. */
+  roundTripMs(): number | null;
   /** The stream may have ended already. */
   accept(headers?: OutgoingHttpHeaders): Duplex;
   /** After `accept`, it ends the stream. */
@@ -200,6 +202,7 @@ export function serveTunnel(
     flow.add(stream);
     requested({
       headers,
+      roundTripMs: () => flow.roundTripMs,
       accept: (answer = {}) => {
         if (!stream.destroyed) stream.respond({ ':status': 200, ...answer });
         return stream;

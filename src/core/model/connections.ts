@@ -25,6 +25,17 @@ export const PROTOCOL = 'tendril-protocol';
 export const PORT = 'tendril-port';
 /** The host that a user has named, who speaks TLS in the stream. */
 export const HOST = 'tendril-host';
+/** Where the connection begins: an address, and the round trip from there to the session. */
+export const ORIGIN = 'tendril-origin';
+export const ORIGIN_MS = 'tendril-origin-ms';
+
+/** Where a connection begins. */
+export interface Origin {
+  /** Of the node that uses the service, or of the user of a published port. */
+  readonly address: string;
+  /** From there to the node or the orchestrator that has opened the session. */
+  readonly roundTripMs: number;
+}
 
 /** A port of an instance. Without a name, the first one of this protocol. */
 export interface TargetPort {
@@ -32,6 +43,8 @@ export interface TargetPort {
   readonly name?: string | undefined;
   /** For a user of this host, who speaks TLS. */
   readonly host?: string | undefined;
+  /** Missing: the connection does not count as that of a user. */
+  readonly origin?: Origin | undefined;
 }
 
 /** The name of the port at which a service answers Prometheus. */
