@@ -1,6 +1,7 @@
-/** How the instances of a service reach the services that they use, for `tendril describe`. */
+/** For `tendril describe`: how a service reaches other services, and where users reach it. */
 import type { ConnectionView } from '../core/model/connections.ts';
 import { CodedError } from '../core/model/errors.ts';
+import type { OpenPort } from '../core/model/publish.ts';
 import type { InstanceView } from '../core/model/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { formatTable } from './output/table.ts';
@@ -37,6 +38,16 @@ export async function connectionTable(
   const lines = [...failures, ...listed.map(({ problem }) => problem)].join('');
   if (rows.length === 0) return lines || 'none yet\n';
   return formatTable({ head, rows }) + lines;
+}
+
+export function openPortTable(ports: readonly OpenPort[]): string {
+  if (ports.length === 0) return 'no port is open\n';
+  const rows = ports.map(({ address, at, host = '-', port }) => [
+    at || 'here',
+    `${address.includes(':') ? `[${address}]` : address}:${port}`,
+    host,
+  ]);
+  return formatTable({ head: ['AT', 'ADDRESS', 'HOST'], rows });
 }
 
 interface ListOfNode {

@@ -6,7 +6,7 @@ import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { Summary } from '../core/model/summary.ts';
 import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/views.ts';
 import type { ApiClient } from './api/api-client.ts';
-import { connectionTable } from './connection-table.ts';
+import { connectionTable, openPortTable } from './connection-table.ts';
 import { formatUsage } from './node-usage.ts';
 import { formatAge, formatTime } from './output/age.ts';
 import { readableBytes, readableCpu, readablePercent } from './output/amounts.ts';
@@ -64,6 +64,7 @@ export async function describeService(
         ? 'none\n'
         : formatTable(gridOf(instanceColumns, instances, { ...context, wide: false })),
     ),
+    ...(service.openPorts ? [section('Published', openPortTable(service.openPorts))] : []),
     ...(service.spec.uses.length > 0
       ? [section('Connections', await connectionTable(client, instances))]
       : []),

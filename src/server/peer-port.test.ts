@@ -22,7 +22,9 @@ test.each([
     clock,
     openTunnel: () => Promise.reject(new CodedError('unreachable', 'root')),
     identity: () => identity,
+    address: () => '127.0.0.1',
     instances: {
+      isMeasured: () => false,
       endpointOf: () => undefined,
       useOf: () => undefined,
       certificateFor: () => null,

@@ -87,7 +87,9 @@ export class ServiceDirectories {
 
   async #latestOrFirst(service: string, user: AskingUser): Promise<ServiceDirectory> {
     const directory = await this.#latest(service);
-    if (directory.destinations.length > 0 || !directory.startsOnDemand) return directory;
+    // A published port starts the instance itself.
+    if (directory.destinations.length > 0 || !directory.startsOnDemand || directory.published)
+      return directory;
     const starting =
       this.#starting.get(service) ??
       this.#startFirst(service, user.position).finally(() => this.#starting.delete(service));

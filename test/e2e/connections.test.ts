@@ -150,7 +150,7 @@ test('users reach a service at each orchestrator that publishes it', async () =>
       proxyProtocol: true,
     },
   ];
-  const server = { runtime: 'python', script: RAW_SERVER, ports: [{ name: 'http' }] };
+  const server = { runtime: 'python', script: RAW_SERVER, ports };
   const spec = { ...server, placement: { node: 'garching-1' }, publish };
   const resources = [
     { ...head, kind: 'Secret', spec: { data } },
@@ -175,6 +175,10 @@ test('users reach a service at each orchestrator that publishes it', async () =>
       (await answerTo(() => connectSecurely({ ...host, port: tlsPort }))).includes('QUIT'),
     20_000,
   );
+  const described = await site.cli('--context', 'root', 'describe', 'service', 'shop');
+  expect(described.stdout).toMatch(new RegExp(`milan +127.0.0.1:${tlsPort} +shop.example.org`));
+  // The instance has a closed port, so DNS sends its users to a published one.
+  expect(await site.api('root').resolve('shop', '203.0.113.7')).toMatchObject({ port });
   await site.remove('root', 'shop');
 });
 

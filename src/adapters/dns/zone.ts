@@ -115,7 +115,8 @@ export class DnsZone {
   ): Promise<DnsAnswer> {
     const user = locateUser(address, this.#components.positions);
     const directory = await this.#components.services.directoryFor(service, user);
-    if (directory.destinations.length === 0) return emptyAnswer('SERVFAIL'); // an empty answer would be kept
+    // Resolvers would keep an empty answer.
+    if (directory.destinations.length === 0 && !directory.published) return emptyAnswer('SERVFAIL');
     const hasRecords = (destination: Destination) => recordsOf(destination).answers.length > 0;
     const chosen = chooseDestination(directory, user, hasRecords);
     return chosen

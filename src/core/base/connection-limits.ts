@@ -24,6 +24,8 @@ export const connectionLimits = {
   publishedPlaces: 32,
   /** Ports that an orchestrator opens, or has clusters below it open. Protects these messages. */
   publishedPorts: 1_000,
+  /** Addresses of replicas that open such ports, in the report of a cluster. Protects its size. */
+  publishedAddresses: 256,
   /** Published ports that could not be opened, in the report of a cluster. Protects its size. */
   closedPorts: 32,
   /** Time for a user to say which host is meant. Protects the connections of others. */

@@ -22,7 +22,7 @@ import { INSTANCE_STATES } from './instance-state.ts';
 import { labelChangesSchema } from './labels.ts';
 import { contentsOrdersSchema, contentsReportSchema } from './node-contents.ts';
 import { nodeUseSchema } from './node-use.ts';
-import { closedPortSchema, publishedPortSchema } from './publish.ts';
+import { closedPortSchema, publishedAddressesSchema, publishedPortSchema } from './publish.ts';
 import { capacityGridSchema, instanceUsageSchema } from './self-organising.ts';
 import { nameSchema, type PortSpec } from './service.ts';
 import { storedSpecSchema, writeSpec } from './stored-spec.ts';
@@ -160,6 +160,8 @@ export const helloSchema = z.strictObject({
   contents: z.optional(z.array(contentsReportSchema)),
   /** Published ports that it could not open. Missing: none. */
   published: z.optional(z.array(closedPortSchema).check(z.maxLength(limits.closedPorts))),
+  /** Where it opens published ports. Missing: nowhere. */
+  publishedAt: z.optional(publishedAddressesSchema),
   /** From a member of a formed cluster: where others reach it over UDP. */
   gossipAddress: z.optional(gossipAddressSchema),
 });
@@ -186,6 +188,7 @@ export const reportSchema = z.strictObject({
   contents: z.optional(z.array(contentsReportSchema)),
   /** See `Hello`. All of them, when one has changed. */
   published: z.optional(z.array(closedPortSchema).check(z.maxLength(limits.closedPorts))),
+  publishedAt: z.optional(publishedAddressesSchema),
   /** From a node, with its first heartbeat after each measurement. Older parents do not know it. */
   use: z.optional(nodeUseSchema),
 });

@@ -70,3 +70,22 @@ export const closedPortSchema = z.extend(publishedPortSchema, {
   reason: z.string().check(z.maxLength(limits.reasonLength)),
 });
 export type PortFailure = z.output<typeof closedPortSchema>;
+
+/** Where a replica opens published ports. */
+const publishedAddressSchema = z.strictObject({
+  at: publishedPortSchema.shape.at,
+  /** An IP address or a host name. */
+  address: z.string().check(z.maxLength(253), z.regex(/^[\w.:%-]+$/)),
+});
+export const publishedAddressesSchema = z
+  .array(publishedAddressSchema)
+  .check(z.maxLength(limits.publishedAddresses));
+export type PublishedAddress = z.output<typeof publishedAddressSchema>;
+
+/** A published port that is open at one replica. */
+export const openPortSchema = z.strictObject({
+  ...publishedAddressSchema.shape,
+  port: portNumber,
+  host: z.optional(hostSchema),
+});
+export type OpenPort = z.output<typeof openPortSchema>;

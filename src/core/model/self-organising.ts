@@ -160,6 +160,8 @@ export const serviceDirectorySchema = z.strictObject({
   service: z.string(),
   /** The ready instances. Empty: there is none now. */
   destinations: z.array(destinationSchema),
+  /** Published ports, for users who reach no instance directly. Missing: none. */
+  published: z.optional(z.array(destinationSchema)),
   /** Networks whose users were moved: to `destinations[destination]`. */
   moves: z.array(z.strictObject({ network, destination: z.int() })),
   /** With `distance: measured`: the round trips from a network to `destinations[destination]`. */

@@ -2,11 +2,13 @@
  * The responses of the API, which the command line shows. Times are milliseconds since the Unix
  * epoch, on the orchestrator's clock.
  */
+
 import * as z from 'zod/mini';
 import { INSTANCE_STATES } from './instance-state.ts';
 import { labelsSchema } from './labels.ts';
 import { endpointSchema, failureSchema } from './messages.ts';
 import { nodeUseSchema } from './node-use.ts';
+import { openPortSchema } from './publish.ts';
 import { groupViewSchema } from './replicas.ts';
 import { nameSchema, serviceSpecSchema } from './service.ts';
 import { summarySchema } from './summary.ts';
@@ -50,6 +52,8 @@ export const serviceViewSchema = z.strictObject({
   ),
   /** Its update waits for `tendril promote`. */
   isCanaryReady: z._default(z.boolean(), false),
+  /** Where orchestrators have opened its published ports. Missing: it publishes none. */
+  openPorts: z.optional(z.array(openPortSchema)),
 });
 export type ServiceView = z.output<typeof serviceViewSchema>;
 

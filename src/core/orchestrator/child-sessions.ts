@@ -80,6 +80,7 @@ export class ChildSessions {
         noteFailure(this.#context, name, report, link.instances.get(report.id), true);
     observations.helloReceived(link, hello, isSameEpoch, nowMs);
     this.#context.published.closedAt(name, hello.published ?? []);
+    this.#context.published.addresses.noteReport(name, hello.publishedAt ?? []);
     this.contents.send(name); // first, because a new cluster waits for the answer
     this.#sendDesired(name, hello.session, link.version, { isGreeting: true });
     this.#tasks.helloReceived(name, hello.tasks ?? []);
@@ -108,6 +109,7 @@ export class ChildSessions {
     }
     if (report.contents) this.contents.reported(report.contents);
     if (report.published) this.#context.published.closedAt(name, report.published);
+    if (report.publishedAt) this.#context.published.addresses.noteReport(name, report.publishedAt);
     if (report.use) uses.reported(name, report.use, nowMs);
     const hasNewVersion = link.version > version;
     if (hasNewVersion) this.#versionAcknowledged(name, version, link.version);

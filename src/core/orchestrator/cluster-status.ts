@@ -104,6 +104,7 @@ export class ClusterStatus {
       formation: this.#refreshFormation(context),
       contents: this.#refreshContents(context),
       published: context.published.closedForParent,
+      publishedAt: context.published.addresses.forParent,
       tasks: this.#tasks.reports,
     };
   }

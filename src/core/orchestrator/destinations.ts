@@ -117,7 +117,7 @@ export function measuredInstances(
 
 /** The position of the machine that runs the instance, or the centre of its cluster. */
 export function positionOfInstance(
-  { child }: InstanceRecord,
+  { child }: Pick<InstanceRecord, 'child'>,
   observations: Observations,
 ): Position | null {
   const groups = observations.children.get(child ?? '')?.summary?.groups ?? [];

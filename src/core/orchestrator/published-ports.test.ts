@@ -127,3 +127,28 @@ test('users at the site of an instance need no parent', () => {
   );
   expect(publishedBy(cluster).runningHere('../shop')).toEqual(['parent:shop-1']);
 });
+
+test('a port is open at the addresses that its cluster reports, while that is connected', () => {
+  const root = rootWithClusters();
+  root.request(web({ publish: [{ at: ['region/munich', 'milan'], port: 81 }] }, 'shop'));
+  const inMunich = { at: 'munich', address: '198.51.100.1' };
+  root.report('region', [], [], { publishedAt: [inMunich, { at: '', address: '198.51.100.2' }] });
+  const closed = { ...known('', 81, '../shop'), reason: 'port 81 is in use' };
+  const publishedAt = [{ at: '', address: '198.51.100.3' }];
+  root.report('milan', [], [], { published: [closed], publishedAt });
+  expect(root.core.directoryOf('shop', root.nowMs)?.published).toEqual([
+    { instance: 'published-1.munich', address: '198.51.100.1', port: 81 },
+  ]);
+  root.pass(10_000, 'milan');
+  expect(publishedBy(root).openPortsOf('shop')).toEqual([]);
+});
+
+test('a cluster passes these addresses on, and answers for a service that runs elsewhere', () => {
+  const cluster = clusterWith([known('munich', 81, '../shop')]);
+  cluster.report('munich', [], [], { publishedAt: [{ at: '', address: '198.51.100.1' }] });
+  cluster.pass(2_000, 'munich');
+  expect(cluster.saidToParent.findLast(({ publishedAt }) => publishedAt)?.publishedAt).toEqual([
+    { at: 'munich', address: '198.51.100.1' },
+  ]);
+  expect(cluster.core.directoryOf('shop', cluster.nowMs)?.published).toHaveLength(1);
+});

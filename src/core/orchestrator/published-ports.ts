@@ -10,14 +10,16 @@ import { limits } from '../base/limits.ts';
 import { ABOVE } from '../model/connections.ts';
 import { CodedError } from '../model/errors.ts';
 import { hasFeature } from '../model/features.ts';
-import type { PortFailure, PublishedPort } from '../model/publish.ts';
+import type { OpenPort, PortFailure, PublishedPort } from '../model/publish.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import type { OrchestratorContext } from './context.ts';
 import { withoutChanges } from './desired.ts';
 import type { ObservedChild } from './observed-child.ts';
+import { PublishedAddresses } from './published-addresses.ts';
 import type { OrchestratorState } from './state.ts';
 
 export class PublishedPorts {
+  readonly addresses: PublishedAddresses;
   readonly #context: OrchestratorContext;
   /** What own services declare, by key. */
   readonly #declared = new Map<string, ServiceSpec['publish']>();
@@ -36,6 +38,7 @@ export class PublishedPorts {
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
+    this.addresses = new PublishedAddresses(context);
     context.feed.subscribe({
       serviceChanged: (key) => this.#noteService(key),
       serviceRemoved: (key) => this.#noteService(key),
@@ -92,6 +95,22 @@ export class PublishedPorts {
       .map(({ key }) => key);
   }
 
+  /**
+   * Where the service with this name has open ports, here and below. An own service hides that of
+   * an orchestrator above.
+   */
+  openPortsOf(name: string): readonly OpenPort[] {
+    this.#refresh();
+    const isOwn = this.#context.state.services.has(name);
+    const closed = [...this.#closed.values()].flat();
+    return this.#all
+      .filter(({ service }) => (isOwn ? service === name : service.endsWith(ABOVE + name)))
+      .filter((one) => !closed.some(({ reason: _, ...port }) => isEqual(port, one)))
+      .flatMap(({ at, host, port }) =>
+        this.addresses.at(at).map((address) => ({ at, address, port, ...(host && { host }) })),
+      );
+  }
+
   /** What this replica could not open. */
   closedHere(ports: readonly PortFailure[]): void {
     this.#noteClosed('', ports);
@@ -143,6 +162,7 @@ export class PublishedPorts {
     if (link.session !== null && this.#sent.get(name)?.ports.length)
       this.#sendPorts(name, link, link.session, []);
     this.#sent.delete(name);
+    this.addresses.noteReport(name, []);
     this.#noteClosed(name, []);
   }
 

@@ -6,7 +6,12 @@ import { minBy } from '../base/min-by.ts';
 import { distanceKm } from '../capacity/geo.ts';
 import type { InstanceReport } from '../model/messages.ts';
 import type { Destination, ServiceDirectory } from '../model/self-organising.ts';
-import { type DestinationWithRoom, destinationsInGrid, destinationsOf } from './destinations.ts';
+import {
+  type DestinationWithRoom,
+  destinationsInGrid,
+  destinationsOf,
+  positionOfInstance,
+} from './destinations.ts';
 import type { ServiceRecord } from './records.ts';
 import type { UserContext } from './user-context.ts';
 import type { ViewContext } from './views.ts';
@@ -23,7 +28,8 @@ export function serviceDirectory(
   const { observations, state } = context;
   const own = state.services.get(name);
   const services = own ? [own] : state.servicesOfParent(name);
-  if (services.length === 0) return null;
+  const published = publishedDestinations(name, context);
+  if (services.length === 0 && published.length === 0) return null;
   const instances = services.flatMap(({ key }) => state.instancesOf(key));
   const destinations = instances.flatMap((one) =>
     destinationsOf(one, state.specOf(one), observations),
@@ -51,6 +57,7 @@ export function serviceDirectory(
   return {
     service: name,
     destinations: destinations.map(({ hasRoom, ...destination }) => destination),
+    ...(published.length > 0 && { published }),
     moves: [...moves].map(([network, destination]) => ({
       network,
       destination: destinations.indexOf(destination),
@@ -60,6 +67,19 @@ export function serviceDirectory(
       : [],
     startsOnDemand: mayEnd && destinations.length === 0,
   };
+}
+
+function publishedDestinations(
+  name: string,
+  { observations, published, state }: ViewContext,
+): Destination[] {
+  return published.openPortsOf(name).map(({ address, at, port }, number) => {
+    const [child = ''] = at.split('/');
+    const position = positionOfInstance({ child }, observations);
+    // It is a label in DNS, too.
+    const instance = `published-${number + 1}.${at.split('/').at(-1) || state.name}`;
+    return { instance, address, port, ...(position && { position }) };
+  });
 }
 
 function isMeasured({ generation, specs }: ServiceRecord): boolean {

@@ -29,6 +29,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     spec: isForEachPlace(spec) ? spec : { ...spec, replicas: service.replicas },
     failedUpdate: failedUpdateOf(service),
     isCanaryReady: phase === 'UPDATING' && reason !== '' && reason === canaryReason(service),
+    ...(spec.publish.length > 0 && { openPorts: [...context.published.openPortsOf(service.key)] }),
   };
 }
 

@@ -25,7 +25,7 @@ import type {
 import { UPLINK_VERSION } from '../model/messages.ts';
 import type { ContentsReport } from '../model/node-contents.ts';
 import type { NodeUse } from '../model/node-use.ts';
-import type { PortFailure } from '../model/publish.ts';
+import type { PortFailure, PublishedAddress } from '../model/publish.ts';
 import { firstThatFit } from '../model/result-size.ts';
 import type { Summary } from '../model/summary.ts';
 import type { TaskReport } from '../model/task-messages.ts';
@@ -47,6 +47,8 @@ export interface ChildStatus {
   readonly contents?: readonly ContentsReport[] | undefined;
   /** Published ports that could not be opened. As with `contents`. */
   readonly published?: readonly PortFailure[] | undefined;
+  /** Where published ports are open. As with `contents`. */
+  readonly publishedAt?: readonly PublishedAddress[] | undefined;
   /** Of a node: the last reading. A new one waits for the next heartbeat. */
   readonly use?: NodeUse | undefined;
 }
@@ -86,6 +88,7 @@ export class UplinkSession {
   #sentTasks: ReadonlySet<TaskReport> = new Set();
   #sentContents: readonly ContentsReport[] | undefined;
   #sentPublished: readonly PortFailure[] | undefined;
+  #sentPublishedAt: readonly PublishedAddress[] | undefined;
   #sentUse: NodeUse | undefined;
   #lastHeartbeatMs = 0;
   /** The assignments so far of a whole desired state that comes in several messages. */
@@ -133,6 +136,7 @@ export class UplinkSession {
       ...(status.formation ? { formation: status.formation } : {}),
       ...(status.contents ? { contents: [...status.contents] } : {}),
       ...(status.published ? { published: [...status.published] } : {}),
+      ...(status.publishedAt ? { publishedAt: [...status.publishedAt] } : {}),
       ...(status.tasks && status.tasks.size > 0 ? { tasks: this.#allTasks(status.tasks) } : {}),
     };
   }
@@ -196,6 +200,7 @@ export class UplinkSession {
     const hasNewSummary = status.summary !== this.#sentSummary;
     const hasNewContents = status.contents !== this.#sentContents;
     const hasNewPublished = status.published !== this.#sentPublished;
+    const hasNewPublishedAt = status.publishedAt !== this.#sentPublishedAt;
     this.#sequence += 1;
     this.#noteSent(status);
     const report: Report = {
@@ -213,6 +218,7 @@ export class UplinkSession {
     if (formation) report.formation = formation;
     if (hasNewContents) report.contents = [...(status.contents ?? [])];
     if (hasNewPublished) report.published = [...(status.published ?? [])];
+    if (hasNewPublishedAt) report.publishedAt = [...(status.publishedAt ?? [])];
     if (status.use && status.use !== this.#sentUse) report.use = this.#sentUse = status.use;
     return report;
   }
@@ -246,6 +252,7 @@ export class UplinkSession {
     this.#sentFormation = status.formation;
     this.#sentContents = status.contents;
     this.#sentPublished = status.published;
+    this.#sentPublishedAt = status.publishedAt;
     this.#sentReports = new Map(status.instances);
   }
 }

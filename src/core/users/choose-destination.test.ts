@@ -138,3 +138,25 @@ describe('among equal instances', () => {
     expect(one).toEqual(other);
   });
 });
+
+describe('published ports', () => {
+  const published = [
+    destination('published-1.munich', '198.51.100.8', MUNICH),
+    destination('published-2.munich', '198.51.100.9', MUNICH),
+    destination('published-3.berlin', '198.51.100.10', BERLIN),
+  ];
+  const choose = (instances: readonly Destination[], address: string, position: Position | null) =>
+    chooseDestination(directory(instances, { published }), { address, position })?.destination
+      .instance;
+
+  test('a user who reaches no instance gets the nearest one', () => {
+    expect(choose([BEHIND_NAT], '203.0.113.7', POTSDAM)).toBe('published-3.berlin');
+    expect(choose([BEHIND_NAT], '203.0.113.7', GARCHING)).toBe('published-1.munich');
+    expect(choose([], '10.0.0.7', null)).toBe('published-1.munich');
+  });
+
+  test('other users get an instance', () => {
+    expect(choose([BEHIND_NAT], '10.0.0.7', POTSDAM)).toBe('web-3');
+    expect(choose([BEHIND_NAT, IN_MUNICH], '203.0.113.7', POTSDAM)).toBe('web-1');
+  });
+});

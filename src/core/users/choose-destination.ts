@@ -5,7 +5,10 @@
  *   2. the fastest one, if round trips from this network are known
  *   3. the nearest one
  *   4. any, but always the same one for the same network
+ *
+ * A user who reaches no instance gets a published port of the service.
  */
+import { minBy } from '../base/min-by.ts';
 import { isPrivateAddress, networkOf } from '../base/networks.ts';
 import { textHash } from '../base/text-hash.ts';
 import { distanceKm } from '../capacity/geo.ts';
@@ -35,6 +38,14 @@ export function chooseDestination(
     directory.destinations.filter(isSuitable),
     user.address,
   );
+  const published = reachableDestinations(
+    (directory.published ?? []).filter(isSuitable),
+    user.address,
+  );
+  const canReach = ({ address }: Destination) =>
+    isPrivateAddress(user.address) || !isPrivateAddress(address);
+  if (!destinations.some(canReach) && (published.some(canReach) || destinations.length === 0))
+    return nearestPublished(published, user);
   return (
     movedTo(directory, destinations, network) ??
     fastest(directory, destinations, network) ??
@@ -54,6 +65,17 @@ function reachableDestinations(
   if (isPrivateAddress(user)) return destinations;
   const publicOnes = destinations.filter(({ address }) => !isPrivateAddress(address));
   return publicOnes.length > 0 ? publicOnes : destinations;
+}
+
+/** Of the replicas of one orchestrator, the first one is known to work. */
+function nearestPublished(
+  published: readonly Destination[],
+  user: AskingUser,
+): ChosenDestination | null {
+  const destination = minBy(published, ({ position }) =>
+    user.position && position ? distanceKm(user.position, position) : Number.MAX_VALUE,
+  );
+  return destination && { destination, why: 'published port: the user reaches no instance' };
 }
 
 function movedTo(

@@ -217,7 +217,7 @@ export class TestOrchestrator {
     gone: readonly string[] = [],
     more: Pick<
       Partial<Report>,
-      'contents' | 'heartbeatMs' | 'published' | 'summary' | 'tasks' | 'use'
+      'contents' | 'heartbeatMs' | 'published' | 'publishedAt' | 'summary' | 'tasks' | 'use'
     > = {},
   ): void {
     const sequence = (this.#sequences.get(name) ?? 0) + 1;
