@@ -4,7 +4,9 @@
  */
 import type { Duplex } from 'node:stream';
 import * as z from 'zod/mini';
+import { limits } from '../core/base/limits.ts';
 import { parseJson } from '../core/base/parse-json.ts';
+import { CodedError } from '../core/model/errors.ts';
 import type { Assignment } from '../core/model/messages.ts';
 import type { UserConnections } from '../core/model/self-organising.ts';
 import type { PortProtocol } from '../core/model/service.ts';
@@ -109,11 +111,20 @@ export class ServiceProxy {
 
   async #listen(instance: string, service: string, place: ServicePlace): Promise<void> {
     const { join, listen, connect, logger } = this.#components;
+    let open = 0;
     const listener = await listen(place, (connection, protocol) => {
       connection.on('error', () => connection.destroy());
+      open += 1;
       this.#connections.add(connection);
-      connection.once('close', () => this.#connections.delete(connection));
-      connect(instance, service, protocol).then(
+      connection.once('close', () => {
+        open -= 1;
+        this.#connections.delete(connection);
+      });
+      const opening =
+        open > limits.serviceConnections
+          ? Promise.reject(new CodedError('limit_reached', `connections with ${service}`))
+          : connect(instance, service, protocol);
+      opening.then(
         (stream) => join(connection, stream),
         (error: unknown) => {
           logger.warn({ instance, service, problem: String(error) }, 'no connection to a service');

@@ -4,6 +4,7 @@ import { listenToDatagrams } from '../adapters/streams/datagrams.ts';
 import { join } from '../adapters/streams/join.ts';
 import { type Listener, listenLocally, listenToPeers } from '../adapters/streams/listeners.ts';
 import type { Agent } from '../core/agent/agent.ts';
+import { levelOf } from '../core/base/ids.ts';
 import type { ConnectionView } from '../core/model/connections.ts';
 import type { HostCertificates } from '../drivers/host-certificates.ts';
 import type { ServiceProxySupport } from '../drivers/service-proxy.ts';
@@ -128,6 +129,10 @@ function connectedInstances(
       if (report?.state !== 'RUNNING' || report.ready === false) return undefined;
       return report.endpoints.find(({ name }) => name === port?.name);
     },
+    instancesHere: (id, service) =>
+      agent().assignments.flatMap((one) =>
+        one.service === service && levelOf(one.id) === levelOf(id) ? one.id : [],
+      ),
     isMeasured: (id) => specsOf(id).some(({ selfOrganising }) => selfOrganising),
     certificateFor: (id, host) => {
       const [assignment] = agent().assignmentsOf(id);

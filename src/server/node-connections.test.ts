@@ -31,7 +31,12 @@ beforeEach(async () => {
   const program = createServer((socket) => socket.end('hello')).listen(0, '127.0.0.1');
   await once(program, 'listening');
   const { address, port } = program.address() as AddressInfo;
-  const none = { certificateFor: () => null, useOf: () => undefined, isMeasured: () => true };
+  const none = {
+    certificateFor: () => null,
+    useOf: () => undefined,
+    isMeasured: () => true,
+    instancesHere: () => [],
+  };
   const peers = await listenToPeers(0, (socket) => dbs.servePeer(socket));
   const endpoint = { name: 'sql', address, port };
   dbs = new NodeConnections({

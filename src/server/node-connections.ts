@@ -42,6 +42,8 @@ import { ServiceConnections } from './service-connections.ts';
 export interface ConnectedInstances {
   /** Where this instance of the node listens. Undefined: it is not ready, or has no such port. */
   endpointOf(instance: string, port: TargetPort): Endpoint | undefined;
+  /** Those of the service on this node, if the same orchestrator has declared both services. */
+  instancesHere(instance: string, service: string): readonly string[];
   /** Whether its users are measured, because its service organises itself. */
   isMeasured(instance: string): boolean;
   /** How it uses the service. */
@@ -99,7 +101,8 @@ export class NodeConnections {
     const present = ofInstance.get(service);
     if (present) return present;
     const connectLocally = this.#connectLocally.bind(this);
-    const components = { ...this.#components, tunnel: this.#tunnel, connectLocally };
+    const { instancesHere } = this.#components.instances;
+    const components = { ...this.#components, tunnel: this.#tunnel, connectLocally, instancesHere };
     const created = new ServiceConnections(components, instance, service);
     ofInstance.set(service, created);
     return created;

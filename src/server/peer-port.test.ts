@@ -25,6 +25,7 @@ test.each([
     address: () => '127.0.0.1',
     instances: {
       isMeasured: () => false,
+      instancesHere: () => [],
       endpointOf: () => undefined,
       useOf: () => undefined,
       certificateFor: () => null,

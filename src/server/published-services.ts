@@ -121,6 +121,7 @@ export class PublishedServices implements Subsystem {
       clock,
       instances: {
         isMeasured: () => false,
+        instancesHere: () => [],
         endpointOf: () => undefined,
         certificateFor: () => null,
         useOf: () => undefined,

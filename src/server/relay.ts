@@ -29,13 +29,16 @@ import { CodedError } from '../core/model/errors.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import type { InstanceRecord } from '../core/orchestrator/records.ts';
 import {
+  assignedTargets,
+  findInstance,
   findUsedService,
   readyCopies,
   readyInstances,
   runsOnDemand,
   type ServiceUse,
-  targetOf,
+  standsFor,
   targetsFor,
+  targetsOf,
 } from '../core/orchestrator/used-services.ts';
 import type { ViewContext } from '../core/orchestrator/views.ts';
 import type { OrchestratorDriver } from '../drivers/orchestrator-driver.ts';
@@ -193,7 +196,7 @@ export class Relay implements Subsystem {
     const ready = () => readyForUsers(this.#context(), service);
     if (ready().length === 0) await this.#wake(service, () => ready().length > 0);
     if (ready().length > 0 || !service.startsWith(ABOVE))
-      return ready().map((instance) => targetOf(this.#context(), instance, null));
+      return ready().flatMap((instance) => targetsOf(this.#context(), instance, null));
     const above = await listTargets(await this.#toParent.get(), undefined, service);
     return above.map((one) => ({ ...one, id: ABOVE + one.id, isHere: false }));
   }
@@ -207,8 +210,10 @@ export class Relay implements Subsystem {
       const choice = { [SERVICE]: service, [TARGET]: target.slice(ABOVE.length), [KEY]: key };
       return (await this.#toParent.get()).open(choice);
     }
-    const instance = readyForUsers(this.#context(), service).find(({ id }) => id === target);
-    if (instance) return this.#connectTo(instance, key);
+    const instance = readyForUsers(this.#context(), service).find(({ id }) =>
+      standsFor(id, target),
+    );
+    if (instance) return this.#connectTo(instance, key, target);
     throw new CodedError('not_found', `${target} among the instances of ${service}`);
   }
 
@@ -261,15 +266,16 @@ export class Relay implements Subsystem {
     assignment: string | undefined,
     service: string,
   ): Promise<readonly ServiceTarget[]> {
-    const { clock } = this.#components;
+    const { clock, core } = this.#components;
     const key = `${assignment}/${service}`;
     const last = this.#parentTargets.get(key);
     if (last && clock.elapsedMs() - last.readMs < LIST_AGE_MS) return last.targets;
     const answer = this.#askParent(key, assignment, service);
-    if (!last) return answer;
-    const late = sleep(clock, PARENT_ANSWER_MS).then(() => last.targets);
+    const known = last?.targets ?? assignedTargets(core.state, assignment, service);
+    if (known.length === 0) return answer;
+    const late = sleep(clock, PARENT_ANSWER_MS).then(() => known);
     return Promise.race([answer, late]).catch((error: unknown) => {
-      if (error instanceof CodedError && error.code !== 'not_found') return last.targets;
+      if (error instanceof CodedError && error.code !== 'not_found') return known;
       throw error;
     });
   }
@@ -297,29 +303,38 @@ export class Relay implements Subsystem {
       });
     }
     const targets = await this.#targetsOf(use);
-    const instance = state.instances.get(target);
-    if (!instance || !targets.some(({ id }) => id === target))
+    const instance = targets.some(({ id }) => id === target) && findInstance(state, target);
+    if (!instance)
       throw new CodedError('not_found', `${target} among the instances of ${use.service}`);
-    return this.#connectTo(instance, key);
+    return this.#connectTo(instance, key, target);
   }
 
-  /** With any copy of the instance that the parent means. */
+  /** With the chosen copy of the instance that the parent means, or else with any. */
   async #fromParent({ headers }: StreamRequest): Promise<OpenedStream> {
     const assignment = textOf(headers[INSTANCE]) ?? '';
-    let failure: unknown = new CodedError('unavailable', `${assignment} has no ready instance`);
-    for (const instance of readyCopies(this.#context(), assignment))
+    const target = textOf(headers[TARGET]) ?? assignment;
+    const copies = readyCopies(this.#context(), assignment).filter(
+      ({ id }) => standsFor(id, target) || standsFor(target, id),
+    );
+    let failure: unknown = new CodedError('unavailable', `${target} has no ready instance`);
+    for (const instance of copies)
       try {
-        return await this.#connectTo(instance, textOf(headers[KEY]));
+        return await this.#connectTo(instance, textOf(headers[KEY]), target);
       } catch (error) {
         failure = error;
       }
     throw failure;
   }
 
-  async #connectTo({ child, id }: InstanceRecord, key: string | undefined): Promise<OpenedStream> {
+  /** `target`: as in `standsFor`. */
+  async #connectTo(
+    { child, id }: InstanceRecord,
+    key: string | undefined,
+    target = id,
+  ): Promise<OpenedStream> {
     const name = must(child, `the child of ${id}`);
     const tunnel = await this.#tunnelTo(name).get();
-    const opened = await tunnel.open({ [INSTANCE]: id, [KEY]: key });
+    const opened = await tunnel.open({ [INSTANCE]: id, [KEY]: key, [TARGET]: target });
     const { record } = must(this.#components.core.state.children.get(name), name);
     if (record.kind === 'cluster') return opened;
     return { ...opened, headers: { [KEY]: record.publicKeyFingerprint } };

@@ -2,27 +2,34 @@ import { duplexPair } from 'node:stream';
 import { expect, test, vi } from 'vitest';
 import { VirtualClock } from '../adapters/memory/clock.ts';
 import { KeptTunnel } from '../adapters/streams/kept-tunnel.ts';
-import { serveTunnel, Tunnel } from '../adapters/streams/tunnel.ts';
+import { type StreamRequest, serveTunnel, Tunnel } from '../adapters/streams/tunnel.ts';
+import { CodedError } from '../core/model/errors.ts';
 import { ServiceConnections } from './service-connections.ts';
+
+function withOrchestrator(
+  clock: VirtualClock,
+  answer: (request: StreamRequest) => void,
+  here = '',
+) {
+  const tunnel = new KeptTunnel(async () => {
+    const [near, far] = duplexPair();
+    serveTunnel(far, answer);
+    return new Tunnel(near);
+  });
+  const components = {
+    ...{ clock, tunnel },
+    instancesHere: () => (here === '' ? [] : [here]),
+    connectLocally: async () => duplexPair()[0],
+    identity: () => ({ caPem: '', certificatePem: '', keyPem: '' }),
+  };
+  return new ServiceConnections(components, 'shop-2', 'db');
+}
 
 test('an instance that is not listed any more is forgotten', async () => {
   const clock = new VirtualClock();
   let listed = 'db-1';
-  const tunnel = new KeptTunnel(async () => {
-    const [near, far] = duplexPair();
-    serveTunnel(far, (request) =>
-      request.accept().end(JSON.stringify([{ id: listed, isHere: true }])),
-    );
-    return new Tunnel(near);
-  });
-  const connections = new ServiceConnections(
-    {
-      ...{ clock, tunnel },
-      connectLocally: async () => duplexPair()[0],
-      identity: () => ({ caPem: '', certificatePem: '', keyPem: '' }),
-    },
-    'shop-2',
-    'db',
+  const connections = withOrchestrator(clock, (request) =>
+    request.accept().end(JSON.stringify([{ id: listed, isHere: true }])),
   );
   const connected = () => connections.views().map(({ target }) => target);
   await connections.connect('any', { protocol: 'tcp' });
@@ -33,4 +40,24 @@ test('an instance that is not listed any more is forgotten', async () => {
   await vi.waitUntil(() => connected().length === 0);
   await connections.connect('any', { protocol: 'tcp' });
   expect(connected()).toEqual(['db-3']);
+});
+
+test('a connection waits for a new leader, but not for an instance that does not exist', async () => {
+  const clock = new VirtualClock();
+  let listed: readonly object[] | null = null;
+  const connections = withOrchestrator(clock, (request) => {
+    if (listed) request.accept().end(JSON.stringify(listed));
+    else request.refuse(new CodedError('unavailable', 'no leader'));
+  });
+  const connecting = connections.connect('any', { protocol: 'tcp' });
+  await vi.waitUntil(() => connections.views()[0]?.problem?.includes('no leader'));
+  listed = [];
+  clock.advance(1_000);
+  await expect(connecting).rejects.toThrow('db has no ready instance');
+});
+
+test('instances of one node reach each other while the orchestrator does not answer', async () => {
+  const connections = withOrchestrator(new VirtualClock(), () => undefined, 'db-1');
+  await connections.connect('any', { protocol: 'tcp' });
+  expect(connections.views()).toMatchObject([{ target: 'db-1', way: 'node' }]);
 });

@@ -1,5 +1,6 @@
 /** The connections of one instance of this node with one service that it uses (ADR 0031). */
 import type { Duplex } from 'node:stream';
+import { sleep } from '../async/sleep.ts';
 import { limits } from '../core/base/limits.ts';
 import { NEW_TARGET, orderTargets, type TargetRecord } from '../core/connections/target-order.ts';
 import type {
@@ -15,12 +16,16 @@ import { TargetSession, type TargetSessionComponents } from './target-session.ts
 export interface ServiceConnectionsComponents extends TargetSessionComponents {
   /** With an instance of this node. */
   readonly connectLocally: (instance: string, port: TargetPort) => Promise<Duplex>;
+  /** See `ConnectedInstances`. */
+  readonly instancesHere: (instance: string, service: string) => readonly string[];
 }
 
 /** The list of instances is read again if it is older than this when it is used. */
 const LIST_AGE_MS = 1_000;
 /** An instance that has not answered is tried last for this time. */
 const AVOIDED_MS = 10_000;
+/** The pause before all instances are tried again. */
+const RETRY_MS = 250;
 
 export class ServiceConnections {
   readonly #components: ServiceConnectionsComponents;
@@ -30,14 +35,17 @@ export class ServiceConnections {
   readonly #records = new Map<string, TargetRecord>();
   /** How many, by instance. */
   readonly #openStreams = new Map<string, number>();
-  #targets: readonly ServiceTarget[] = [];
+  #targets: readonly ServiceTarget[];
   #listedMs = Number.NEGATIVE_INFINITY;
   #listing: Promise<void> | null = null;
   #turn = 0;
+  #isEnded = false;
   /** Why the last connection has failed. */
   #problem: string | null = null;
 
   constructor(components: ServiceConnectionsComponents, instance: string, service: string) {
+    // So a node that starts without its orchestrator connects its own instances.
+    this.#targets = components.instancesHere(instance, service).map((id) => ({ id, isHere: true }));
     this.#components = components;
     this.#instance = instance;
     this.#service = service;
@@ -46,7 +54,7 @@ export class ServiceConnections {
   /** Rejects with a `CodedError`. */
   async connect(choose: TargetChoice, port: TargetPort): Promise<Duplex> {
     try {
-      const stream = await this.#connect(choose, port);
+      const stream = await this.#connectOrWait(choose, port);
       this.#problem = null;
       return stream;
     } catch (error) {
@@ -56,15 +64,38 @@ export class ServiceConnections {
   }
 
   /**
-   * Tries each instance once, or twice if there was a session with it: that may be broken, or lead
-   * to a copy that has ended.
+   * Waits while orchestrators or links fail, because another leader or way may follow. Rejects at
+   * once if the orchestrator says that there is no instance, or the node that there is no port.
    */
-  async #connect(choose: TargetChoice, port: TargetPort): Promise<Duplex> {
+  async #connectOrWait(choose: TargetChoice, port: TargetPort): Promise<Duplex> {
+    const { clock } = this.#components;
+    const untilMs = clock.elapsedMs() + limits.connectRetryMs;
+    for (;;) {
+      try {
+        const stream = await this.#tryAll(choose, port);
+        if (stream) return stream;
+        break;
+      } catch (error) {
+        const mayPass = error instanceof CodedError && error.code !== 'not_found';
+        if (!mayPass || clock.elapsedMs() >= untilMs) throw error;
+        this.#problem = error.message;
+        await sleep(clock, RETRY_MS);
+        if (this.#isEnded) throw error;
+      }
+    }
+    throw new CodedError('unavailable', `${this.#service} has no ready instance`);
+  }
+
+  /**
+   * Tries each instance once, or twice if there was a session with it: that may be broken, or lead
+   * to a copy that has ended. Null: there is no ready instance.
+   */
+  async #tryAll(choose: TargetChoice, port: TargetPort): Promise<Duplex | null> {
     const { clock } = this.#components;
     const turn = this.#turn++;
     const tried = new Set<string>();
     const withSession = new Set(this.#sessions.keys());
-    let failure: unknown = new CodedError('unavailable', `${this.#service} has no ready instance`);
+    let failure: unknown = null;
     let isListNew = false;
     if (clock.elapsedMs() - this.#listedMs > LIST_AGE_MS) this.#list().catch(() => undefined);
     for (;;) {
@@ -80,21 +111,23 @@ export class ServiceConnections {
         } catch (error) {
           failure = error;
         }
-      } else if (isListNew) throw failure;
-      else {
+      } else if (!isListNew) {
         await this.#list();
         isListNew = true;
-      }
+      } else if (this.#targets.length === 0) return null;
+      else throw failure;
     }
   }
 
   /** Present connections go on. */
   end(): void {
+    this.#isEnded = true;
     for (const session of this.#sessions.values()) session.end();
   }
 
   /** Ends present connections, too. */
   close(): void {
+    this.#isEnded = true;
     for (const session of this.#sessions.values()) session.close();
   }
 

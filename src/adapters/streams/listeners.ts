@@ -31,7 +31,7 @@ export async function listenToPeers(
 }
 
 async function listen(server: Server, port: number, host?: string): Promise<Listener> {
-  server.listen(port, host);
+  server.listen({ port, host, backlog: limits.acceptQueue });
   await once(server, 'listening').catch((cause) => {
     throw listenError(`cannot listen on port ${port}`, cause);
   });

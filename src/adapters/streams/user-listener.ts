@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
+import { limits } from '../../core/base/limits.ts';
 
 /** Listens for users of a service. Rejects if the port is taken. */
 export async function listenForUsers(
@@ -7,7 +8,7 @@ export async function listenForUsers(
   accept: (user: Socket) => void,
 ): Promise<{ readonly close: () => void }> {
   const server = createServer({ allowHalfOpen: true, noDelay: true }, accept);
-  server.listen(address);
+  server.listen({ ...address, backlog: limits.acceptQueue });
   await once(server, 'listening');
   server.on('error', () => undefined); // such as too many open files; the next user may have more luck
   return { close: () => server.close() };

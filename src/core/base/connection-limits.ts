@@ -4,6 +4,8 @@ export const connectionLimits = {
   usedServices: 32,
   /** More names for one of them. Protects the messages to nodes. */
   usedServiceNames: 16,
+  /** Instances of one service at one site that other sites use. Protects the size of reports. */
+  listedCopies: 32,
   /** Connections over one tunnel at the same time. Protects the memory of both ends. */
   tunnelStreams: 10_000,
   /**
@@ -44,6 +46,13 @@ export const connectionLimits = {
   serviceStartMs: 30_000,
   /** Time until an instance accepts a connection. Then the next one is tried. */
   connectMs: 3_000,
+  /**
+   * Time for which a connection waits while no way to an instance works. Protects programs from the
+   * election of a leader.
+   */
+  connectRetryMs: 10_000,
+  /** Connections of one instance with one used service. Protects the memory of the node. */
+  serviceConnections: 10_000,
   /** Clients of one used service over UDP. Protects the memory of the node. */
   datagramClients: 1_000,
   /** Time without datagrams after which a client is forgotten. UDP has no end of a connection. */

@@ -22,3 +22,8 @@ export function toName(text: string): string {
     .slice(0, 63)
     .replace(/^-+|-+$/g, '');
 }
+
+/** How many levels above its orchestrator the service was declared. Each adds a part to the id. */
+export function levelOf(instance: string): number {
+  return instance.split('.').length - 1;
+}

@@ -84,6 +84,11 @@ export const instanceReportSchema = z.strictObject({
    * it has reported before is still true. Older parents do not know it.
    */
   isUnheard: z.optional(z.literal(true)),
+  /**
+   * If a cluster runs several instances for it: the ids of the ready ones on their nodes. Services
+   * at other sites choose among them.
+   */
+  readyCopies: z.optional(z.array(instanceId).check(z.maxLength(limits.listedCopies))),
   /** For a self-organising service. Older parents do not know it. */
   usage: z.optional(instanceUsageSchema),
   /**

@@ -2,7 +2,7 @@
  * Volumes: folders that a node keeps for a service. They outlive its instances (docs/volumes.md).
  */
 import * as z from 'zod/mini';
-import { NAME_HINT, NAME_PATTERN } from '../base/ids.ts';
+import { levelOf, NAME_HINT, NAME_PATTERN } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
 import { filePathSchema } from './fields.ts';
 
@@ -50,11 +50,10 @@ export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
 
 /**
  * The owner of the volumes of an instance: its service, such as `db`. The service `db` of the
- * parent is another one. It is called `db.1` here, and that of the grandparent `db.2`: each level
- * adds a part to the id of an instance.
+ * parent is another one. It is called `db.1` here, and that of the grandparent `db.2`.
  */
 export function volumeOwner(instance: string, service: string): string {
-  const level = instance.split('.').length - 1;
+  const level = levelOf(instance);
   return level === 0 ? service : `${service}.${level}`;
 }
 

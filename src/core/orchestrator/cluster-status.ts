@@ -24,6 +24,7 @@ import { isForEachPlace } from './places.ts';
 import type { InstanceRecord, ServiceRecord } from './records.ts';
 import { assignmentOf } from './services.ts';
 import type { OrchestratorState } from './state.ts';
+import { copiesForParent } from './used-services.ts';
 import type { UserContext } from './user-context.ts';
 import { endpointsOf, nodePath, stateOf, type ViewContext } from './views.ts';
 import { WAITS_FOR_VOLUMES } from './volumes.ts';
@@ -145,9 +146,11 @@ export class ClusterStatus {
     const before = this.#reports.get(id);
     const report = upwardReport(service, context, settled);
     const usage = clusterUsage(service, context, this.#users);
+    const readyCopies = copiesForParent(context, service);
     const fresh = {
       ...report,
       ...(usage ? { usage } : {}),
+      ...(readyCopies ? { readyCopies } : {}),
       ...(isUnheard(service, context) ? { isUnheard: true as const } : {}),
     };
     const isSame = before?.state === fresh.state && before.ready === fresh.ready;

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { serviceSpecSchema } from '../model/service.ts';
 import { reportOf, TestOrchestrator, web } from './testing/site.ts';
 import { findUsedService, targetsFor } from './used-services.ts';
 
@@ -45,4 +46,28 @@ test('an instance is marked while its node is silent, before it counts as lost',
   expect(targets()).toEqual([{ id: 'db-1', isHere: false }]);
   site.pass(5_000);
   expect(targets()).toEqual([{ id: 'db-1', isHere: false, isSilent: true }]);
+});
+
+test('other sites choose among all instances that a cluster runs for one of its parent', () => {
+  const spec = { replicas: 'per-node', ports: [{ name: 'db' }] } as const;
+  const endpoints = [{ name: 'db', address: '127.0.0.1', port: 5_432 }];
+  const cluster = new TestOrchestrator({ name: 'milan' });
+  for (const node of ['n1', 'n2']) cluster.node(node);
+  const parsed = serviceSpecSchema.parse({ runtime: 'process', command: ['db'], ...spec });
+  cluster.fromParent({ id: 'db-1', service: 'db', spec: parsed });
+  for (const node of ['n1', 'n2'])
+    cluster.report(node, [{ ...reportOf(cluster.on(node)[0] ?? '', 'RUNNING'), endpoints }]);
+  cluster.pass(1_000, 'n1', 'n2');
+  const reports = cluster.saidToParent.flatMap((one) => ('changed' in one ? one.changed : []));
+  const report = reports.at(-1) ?? expect.fail();
+
+  const root = new TestOrchestrator();
+  root.cluster('milan', ['n1', 'n2']);
+  root.request(web(spec, 'db'));
+  root.report('milan', [{ ...report, readyCopies: [...(report.readyCopies ?? []), 'other-2'] }]);
+  const context = root.core.viewContext(root.nowMs);
+  const found = { instances: root.core.state.instancesOf('db') };
+  const idsFor = (child: string) =>
+    targetsFor(context, { child, service: 'db' }, found, []).map(({ id }) => id);
+  expect([idsFor('rome'), idsFor('milan')]).toEqual([['db-1.1', 'db-1.2'], ['db-1']]);
 });

@@ -1,7 +1,11 @@
 /** Where an instance may connect to, because its service declares it (ADR 0031). */
+
+import { levelOf } from '../base/ids.ts';
+import { limits } from '../base/limits.ts';
 import { ABOVE, type ServiceTarget } from '../model/connections.ts';
 import { CodedError } from '../model/errors.ts';
 import { isSilent } from './failure-detection.ts';
+import { isForEachPlace } from './places.ts';
 import type { InstanceRecord, ServiceRecord } from './records.ts';
 import { assignmentOf, parentKey } from './services.ts';
 import type { OrchestratorState } from './state.ts';
@@ -47,7 +51,7 @@ export function targetsFor(
   above: readonly ServiceTarget[],
 ): readonly ServiceTarget[] {
   const here = (found: readonly InstanceRecord[]): ServiceTarget[] =>
-    found.map((instance) => targetOf(context, instance, child));
+    found.flatMap((instance) => targetsOf(context, instance, child));
   if (instances !== null) return here(instances);
   return above.flatMap((one) =>
     one.isHere ? here(readyCopies(context, one.id)) : [{ ...one, id: ABOVE + one.id }],
@@ -55,14 +59,60 @@ export function targetsFor(
 }
 
 /** `asking`: the child that wants to connect. Null: this orchestrator, for a user. */
-export function targetOf(
-  { nowMs, observations }: ViewContext,
-  { child, id }: InstanceRecord,
+export function targetsOf(
+  context: ViewContext,
+  instance: InstanceRecord,
   asking: string | null,
-): ServiceTarget {
+): readonly ServiceTarget[] {
+  const { nowMs, observations } = context;
+  const { child, id } = instance;
+  if (child === asking) return [{ id, isHere: true }];
   const link = observations.children.get(child ?? '');
   const isHeard = link !== undefined && link.session !== null && !isSilent(link, nowMs);
-  return { id, isHere: child === asking, ...(!isHeard && { isSilent: true }) };
+  const silence = isHeard ? {} : { isSilent: true };
+  return copiesOf(context, instance).map((copy) => ({ id: copy, isHere: false, ...silence }));
+}
+
+/** Whether the target is this instance, or one that a cluster runs for it. */
+export function standsFor(instance: string, target: string): boolean {
+  return target === instance || target.startsWith(`${instance}.`);
+}
+
+/** The instance that stands for the target. */
+export function findInstance(state: OrchestratorState, target: string): InstanceRecord | undefined {
+  const found = state.instances.get(target);
+  if (found || levelOf(target) === 0) return found;
+  return findInstance(state, target.slice(0, target.lastIndexOf('.')));
+}
+
+/** See `readyCopies` in `InstanceReport`. `service`: an instance of the parent. */
+export function copiesForParent(
+  context: ViewContext,
+  service: ServiceRecord,
+): string[] | undefined {
+  const spec = service.specs.get(service.generation);
+  if (!spec?.ports.length || !(isForEachPlace(spec) || spec.selfOrganising)) return undefined;
+  const copies = readyInstances(context, service.key).flatMap((one) => copiesOf(context, one));
+  return copies.length > 1 ? copies.slice(0, limits.listedCopies) : undefined;
+}
+
+function copiesOf({ observations }: ViewContext, instance: InstanceRecord): readonly string[] {
+  const reported = observations.reportOf(instance)?.readyCopies ?? [instance.id];
+  return reported.filter((copy) => standsFor(instance.id, copy));
+}
+
+/**
+ * What the parent would list at least: its instances of the service in this cluster. So a site that
+ * restarts while it is cut off connects them. `assignment`: as in `UsedService`.
+ */
+export function assignedTargets(
+  state: OrchestratorState,
+  assignment: string | undefined,
+  service: string,
+): readonly ServiceTarget[] {
+  const isMeant = (id: string) => assignment === undefined || levelOf(id) === levelOf(assignment);
+  const ids = state.servicesOfParent(service).map(assignmentOf).filter(isMeant);
+  return ids.map((id) => ({ id, isHere: true }));
 }
 
 /** Whether the service has no instance while it has no users. */
