@@ -19,11 +19,13 @@ const run = promisify(execFile);
 /** Benchmarks bundle this file, so its own folder is not known. */
 const RIG = join(import.meta.dirname, '../../test/rig');
 
+const ROUTER_ADDRESS = '192.168.1.1';
+
 /** Where a process lives. */
 export interface NetworkHost {
   /** In front of its command line. */
   readonly command: readonly string[];
-  /** The only address in its /24, so that users on different hosts are told apart. */
+  /** Without a router, the only address in its /24, so that users are told apart. */
   readonly address: string;
   /** A port on the test's loopback that leads to this one. */
   entrance(port: number): Promise<number>;
@@ -44,6 +46,8 @@ export class Network {
   /** The number of each host. */
   readonly #numbers = new Map<string, number>();
   readonly #links = new Map<string, Link>();
+  /** The hosts behind each router. */
+  readonly #sites = new Map<string, Promise<string[]>>();
   readonly #relays: ChildProcess[] = [];
   readonly #servers: Server[] = [];
 
@@ -77,7 +81,53 @@ export class Network {
     await ip('-n', space, 'link', 'set', 'lo', 'up');
     await ip('-n', space, 'address', 'add', `${address}/16`, 'dev', 'out');
     await ip('-n', space, 'link', 'set', 'out', 'up');
-    const command = enter(space);
+    return this.#host(name, address);
+  }
+
+  /**
+   * A host in the private network of a router, which masquerades it. The router is a host of this
+   * network, and is added with its first host. All private networks have the same addresses.
+   */
+  async addBehind(router: string, name: string): Promise<NetworkHost> {
+    const site = this.#sites.get(router) ?? this.#addRouter(router).then((): string[] => []);
+    this.#sites.set(router, site);
+    const number = (await site).push(name) + 1;
+    const [space, outside, device] = [this.#space(name), this.#space(router), `lan${number}`];
+    const address = `192.168.1.${number}`;
+    await ip('netns', 'add', space);
+    await ip('-n', outside, 'link', 'add', device, 'type', 'veth', 'peer', 'out', 'netns', space);
+    await ip('-n', outside, 'link', 'set', device, 'master', 'lan', 'up');
+    await ip('-n', space, 'link', 'set', 'lo', 'up');
+    await ip('-n', space, 'address', 'add', `${address}/24`, 'dev', 'out');
+    await ip('-n', space, 'link', 'set', 'out', 'up');
+    await ip('-n', space, 'route', 'add', 'default', 'via', ROUTER_ADDRESS);
+    return this.#host(name, address);
+  }
+
+  async #addRouter(name: string): Promise<void> {
+    await this.add(name);
+    const space = this.#space(name);
+    await ip('-n', space, 'link', 'add', 'lan', 'up', 'type', 'bridge');
+    await ip('-n', space, 'address', 'add', `${ROUTER_ADDRESS}/24`, 'dev', 'lan');
+    await this.#runAt(name, 'sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward');
+    const chain = 'type nat hook postrouting priority 100; oifname "out" masquerade;';
+    await this.#runAt(name, 'nft', `table ip router { chain out { ${chain} }; }`);
+  }
+
+  /** The host drops all packets from this address, until the result is called. */
+  async dropFrom(name: string, address: string): Promise<() => Promise<void>> {
+    const chain = `type filter hook input priority 0; ip saddr ${address} drop;`;
+    await this.#runAt(name, 'nft', `table ip cut { chain in { ${chain} }; }`);
+    return () => this.#runAt(name, 'nft', 'delete table ip cut');
+  }
+
+  async #runAt(name: string, ...command: string[]): Promise<void> {
+    const [program = '', ...words] = [...enter(this.#space(name)), ...command];
+    await run(program, words);
+  }
+
+  #host(name: string, address: string): NetworkHost {
+    const command = enter(this.#space(name));
     return {
       command,
       address,
@@ -136,7 +186,9 @@ export class Network {
     for (const relay of this.#relays) relay.kill();
     for (const server of this.#servers) server.close();
     await this.#switch.stop();
-    for (const name of this.#numbers.keys()) await ip('netns', 'delete', this.#space(name));
+    const behind = (await Promise.all(this.#sites.values())).flat();
+    for (const name of [...this.#numbers.keys(), ...behind])
+      await ip('netns', 'delete', this.#space(name));
     await ip('netns', 'delete', this.#prefix);
     await rm(this.#directory, { recursive: true });
   }
