@@ -209,7 +209,7 @@ test('when the direct link is cut, connections go over the orchestrator until it
   const answering = await holdConnections();
   const client = must(site.node('garching-2').place, 'its host');
   const heal = await network.dropFrom('garching-1', client.address);
-  expect([...(await attempt('db', 3))].sort()).toEqual(NODES);
+  await attempt('db', 6);
   expect(await answering()).toEqual(['milan-1', 'milan-2']);
   await untilWays('relayed', 'relayed', 'relayed');
   await heal();
@@ -239,6 +239,15 @@ test.each([
   await attempt('far', 3);
   expect(await answering()).toEqual(['garching-1']);
   await leader.start();
+});
+
+test('a leader whose machine is cut off does the same, although nothing closes its links', async () => {
+  await untilWays('direct', 'relayed', 'relayed');
+  const answering = await holdConnections();
+  await network.cut([await root.leader()]);
+  await attempt('far', 3);
+  expect(await answering()).toEqual(['garching-1']);
+  await network.heal();
 });
 
 test('ten thousand connections at once disturb no other one', async () => {

@@ -1,4 +1,7 @@
-/** The connection below one end of a tunnel, and the windows of the HTTP/2 session over it. */
+/**
+ * The connection below one end of a tunnel. It counts the bytes that arrive. With that, it sets the
+ * windows of the HTTP/2 session, and ends a session whose link is dead.
+ */
 import type { Http2Session, Http2Stream } from 'node:http2';
 import { Duplex } from 'node:stream';
 import { limits } from '../../core/base/limits.ts';
@@ -10,6 +13,7 @@ import {
 
 /** The largest write. A WebSocket sends each as one message, and messages have a limit. */
 const WRITE_BYTES = 256 * 1024;
+const CHECK_MS = 5_000;
 
 export class FlowControl extends Duplex {
   /** Grows as long as the other end sends anything. */
@@ -33,10 +37,6 @@ export class FlowControl extends Duplex {
     if (connection.destroyed) process.nextTick(() => this.destroy());
   }
 
-  get openStreams(): number {
-    return this.#streams.size;
-  }
-
   /** With empty queues. Null: the first ping has no answer yet. */
   get roundTripMs(): number | null {
     return this.#windows === FIRST_WINDOWS ? null : this.#windows.baseRoundTripMs;
@@ -46,6 +46,13 @@ export class FlowControl extends Duplex {
   control(session: Http2Session): void {
     this.#session = session;
     this.#sample(session);
+    this.#endWhenSilent();
+  }
+
+  /** Makes the other end send something. Unlike a ping, this also works while a session ends. */
+  probe(): void {
+    if (this.#session?.destroyed === false && !this.#session.pendingSettingsAck)
+      this.#session.settings({});
   }
 
   add(stream: Http2Stream): void {
@@ -72,6 +79,20 @@ export class FlowControl extends Duplex {
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     this.#connection.destroy();
     done(error);
+  }
+
+  /** Otherwise programs would keep their connections over a dead link for ever. */
+  #endWhenSilent(): void {
+    let [lastBytes, silentMs] = [0, 0];
+    const timer = setInterval(() => {
+      const isExpected = this.#streams.size > 0 || silentMs > 0 || this.#session?.closed;
+      const isSilent = isExpected && this.receivedBytes === lastBytes;
+      [lastBytes, silentMs] = [this.receivedBytes, isSilent ? silentMs + CHECK_MS : 0];
+      if (silentMs >= limits.tunnelSilenceMs) this.destroy();
+      else if (isSilent) this.probe();
+    }, CHECK_MS).unref();
+    this.once('close', () => clearInterval(timer));
+    if (this.destroyed) clearInterval(timer);
   }
 
   #send(bytes: Buffer, done: (error?: Error | null) => void): void {

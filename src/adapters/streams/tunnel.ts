@@ -27,6 +27,9 @@ const CODE_HEADER = 'tendril-error';
 /** What it concerns, URL-encoded. */
 const PROBLEM_HEADER = 'tendril-problem';
 
+/** If a stream has no answer after this time, the link is checked. */
+const PROBE_AFTER_MS = 1_000;
+
 const settings = { initialWindowSize: FIRST_WINDOWS.streamBytes };
 /** Above this, Node.js would refuse streams. Their own limits are lower. */
 const maxSessionMemory = 4_096; // MB
@@ -39,8 +42,10 @@ export interface OpenedStream {
 
 export class Tunnel {
   readonly #session: ClientHttp2Session;
-  readonly #checks: NodeJS.Timeout;
   readonly #flow: FlowControl;
+  /** Streams without an answer. */
+  readonly #opening = new Set<Duplex>();
+  #answerTimer: NodeJS.Timeout | null = null;
 
   /** `connection`: the other end has called `serveTunnel` with it. */
   constructor(connection: Duplex) {
@@ -53,9 +58,6 @@ export class Tunnel {
     });
     this.#session.once('connect', () => flow.control(this.#session));
     this.#session.on('error', () => this.#session.destroy());
-    this.#checks = setInterval(() => flow.openStreams > 0 && this.#check(), limits.tunnelCheckMs);
-    this.#checks.unref();
-    this.#session.once('close', () => clearInterval(this.#checks));
   }
 
   /** Asks an HTTP server at the other end for a tunnel. Rejects with a `CodedError`. */
@@ -100,11 +102,16 @@ export class Tunnel {
         { endStream: false },
       );
       this.#flow.add(stream);
-      stream.setTimeout(timeoutMs, () => {
-        stream.close(constants.NGHTTP2_CANCEL);
-        this.#check();
-      });
+      this.#opening.add(stream);
+      const probeTimer = setTimeout(() => this.#endIfSilent(), PROBE_AFTER_MS);
+      const stopWaiting = (): void => {
+        clearTimeout(probeTimer);
+        this.#opening.delete(stream);
+      };
+      stream.once('close', stopWaiting);
+      stream.setTimeout(timeoutMs, () => stream.close(constants.NGHTTP2_CANCEL));
       stream.once('response', (answer) => {
+        stopWaiting();
         stream.setTimeout(0);
         if (answer[':status'] === 200) {
           resolve({ stream, headers: answer });
@@ -128,16 +135,19 @@ export class Tunnel {
   }
 
   /**
-   * A link that is cut gives no sign, so the other end has to send something. On a slow link, the
-   * answer to the ping may wait behind data.
+   * A link that is cut gives no sign. If the other end sends nothing, new streams need another
+   * tunnel. Present streams go on, because the link may come back.
    */
-  #check(): void {
-    if (this.isClosed) return;
+  #endIfSilent(): void {
+    if (this.#answerTimer !== null) return;
     const before = this.#flow.receivedBytes;
-    const timer = setTimeout(() => {
-      if (this.#flow.receivedBytes === before) this.#session.destroy();
-    }, limits.tunnelAnswerMs);
-    this.#session.ping(() => clearTimeout(timer));
+    this.#flow.probe();
+    this.#answerTimer = setTimeout(() => {
+      this.#answerTimer = null;
+      if (this.#flow.receivedBytes > before) return;
+      for (const stream of this.#opening) stream.destroy(new Error('the tunnel does not answer'));
+      this.end();
+    }, limits.tunnelAnswerMs).unref();
   }
 }
 

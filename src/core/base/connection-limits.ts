@@ -38,9 +38,12 @@ export const connectionLimits = {
   clientHelloPackets: 100,
   /** Connections of users at one published port. Protects the memory, and other connections. */
   publishedConnections: 2_000,
-  /** How often a tunnel in use is checked. Protects programs from a link that is cut. */
-  tunnelCheckMs: 10_000,
-  /** Time for the answer to this check. */
+  /**
+   * Time without an answer after which a tunnel ends with its connections. Protects programs from a
+   * link that is cut.
+   */
+  tunnelSilenceMs: 20_000,
+  /** The same time for new connections, which then take another tunnel. */
   tunnelAnswerMs: 3_000,
   /** Time for the first instance of a service that runs only while it has users. */
   serviceStartMs: 30_000,
