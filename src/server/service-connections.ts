@@ -1,5 +1,6 @@
 /** The connections of one instance of this node with one service that it uses (ADR 0031). */
 import type { Duplex } from 'node:stream';
+import { LimitedQueue } from '../async/limited-queue.ts';
 import { sleep } from '../async/sleep.ts';
 import { limits } from '../core/base/limits.ts';
 import { NEW_TARGET, orderTargets, type TargetRecord } from '../core/connections/target-order.ts';
@@ -35,6 +36,7 @@ export class ServiceConnections {
   readonly #records = new Map<string, TargetRecord>();
   /** How many, by instance. */
   readonly #openStreams = new Map<string, number>();
+  readonly #opening = new LimitedQueue(limits.openingConnections);
   #targets: readonly ServiceTarget[];
   #listedMs = Number.NEGATIVE_INFINITY;
   #listing: Promise<void> | null = null;
@@ -72,7 +74,7 @@ export class ServiceConnections {
     const untilMs = clock.elapsedMs() + limits.connectRetryMs;
     for (;;) {
       try {
-        const stream = await this.#tryAll(choose, port);
+        const stream = await this.#opening.run(() => this.#tryAll(choose, port));
         if (stream) return stream;
         break;
       } catch (error) {
@@ -150,15 +152,17 @@ export class ServiceConnections {
   async #open({ id, isHere }: ServiceTarget, port: TargetPort): Promise<Duplex> {
     const { clock, connectLocally } = this.#components;
     const startedMs = clock.elapsedMs();
+    const session = isHere ? undefined : this.#sessionWith(id);
     try {
-      const opening = isHere ? connectLocally(id, port) : this.#sessionWith(id).open(port);
+      const opening = session ? session.open(port) : connectLocally(id, port);
       const stream = await this.#inTime(opening);
       this.#records.set(id, { ...NEW_TARGET, delayMs: clock.elapsedMs() - startedMs });
       this.#count(id, 1);
       stream.once('close', () => this.#count(id, -1));
       return stream;
     } catch (error) {
-      this.#forget(id); // perhaps only the session is broken
+      // Perhaps only the session is broken. Another connection may have replaced it already.
+      if (this.#sessions.get(id) === session) this.#forget(id);
       const avoidedUntilMs = clock.elapsedMs() + AVOIDED_MS;
       this.#records.set(id, { ...NEW_TARGET, avoidedUntilMs });
       throw error;

@@ -8,6 +8,7 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
+import { limits } from '../../src/core/base/limits.ts';
 import type { InstanceView } from '../../src/core/model/views.ts';
 import type { Deployment, ProcessSpec } from '../rig/deployment.ts';
 import { Group, startGroup } from '../rig/group.ts';
@@ -118,7 +119,7 @@ const server: ProcessSpec = {
   command: [process.execPath, '-e', SERVER],
   env: { NODE: `\${node.name}` },
   ports: [{ name: 'sql', protocol: 'tcp', reach: 'services' }],
-  resources: { cpu: 0.1, memory: '128Mi' },
+  resources: { cpu: 0.1, memory: '512Mi' },
   stopGrace: '1m',
 };
 
@@ -150,7 +151,7 @@ beforeAll(async () => {
     env: { SOCKETS: sockets },
     uses: [{ service: 'db', choose: 'round-robin' }, { service: 'far' }],
     placement: { node: 'garching-2' },
-    resources: { cpu: 0.1, memory: '128Mi' },
+    resources: { cpu: 0.1, memory: '512Mi' },
   });
   for (const [service, count] of [
     ['db', 2],
@@ -250,11 +251,28 @@ test('a leader whose machine is cut off does the same, although nothing closes i
   await network.heal();
 });
 
-test('ten thousand connections at once disturb no other one', async () => {
+test('ten thousand connections at once are served, and disturb no other one', async () => {
   const answering = await holdConnections();
-  const many = Array.from({ length: 10_000 }, () => new Connection('far'));
-  await Promise.all(many.map((one) => one.ask('hello')));
+  const openOnes = async () => {
+    const views = await site.api('garching').connectionsOf('garching-2');
+    return views.filter(({ open, service }) => service === 'far' && open > 0);
+  };
+  await site.until(
+    'far has no connection',
+    async () => (await openOnes()).length === 0,
+    SETTLED_MS,
+  );
+  const many: Connection[] = [];
+  const answers: Promise<string>[] = [];
+  while (many.length < limits.serviceConnections) {
+    many.push(new Connection('far'));
+    answers.push(must(many.at(-1), 'a connection').ask('hello'));
+    // A Unix socket refuses connections while its queue is full.
+    if (many.length % 100 === 0) await attempt('db', 1);
+  }
+  expect((await Promise.all(answers)).filter((answer) => answer === '')).toHaveLength(0);
+  await expect(Connection.open('far')).rejects.toThrow('no connection');
   expect(await answering()).toEqual(NODES);
   for (const one of many) one.close();
-  await attempt('far', 1);
+  await site.until('far answers again', () => attempt('far', 1).catch(() => null), SETTLED_MS);
 });

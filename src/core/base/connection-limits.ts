@@ -56,6 +56,8 @@ export const connectionLimits = {
   connectRetryMs: 10_000,
   /** Connections of one instance with one used service. Protects the memory of the node. */
   serviceConnections: 10_000,
+  /** Those that are being opened. Others wait. Protects them from timeouts in a burst. */
+  openingConnections: 128,
   /** Clients of one used service over UDP. Protects the memory of the node. */
   datagramClients: 1_000,
   /** Time without datagrams after which a client is forgotten. UDP has no end of a connection. */
