@@ -18,7 +18,7 @@ import { withDeployment } from './with-deployment.ts';
 
 const run = promisify(execFile);
 const RUNS = 5;
-const KILLS = 20;
+const KILLS = 11;
 /** Enough for the programs at both ends. */
 const RESOURCES = { cpu: 0.6, memory: '300Mi' };
 /** One way, for each link. */
@@ -37,17 +37,16 @@ export const relay: Bench = {
       const bytes = await measure(deployment, 'bytes', 'garching-2', () =>
         startSsh(deployment, port),
       );
-      const { pid } = deployment.node('garching-2');
-      const before = readUsage(pid).residentBytes;
-      await measure(deployment, 'held', 'garching-2');
-      const grownMb = (readUsage(pid).residentBytes - before) / 2 ** 20;
+      logProgress('1,000 connections');
+      const grownMb = await measureMemory(deployment);
       logProgress('killed instances');
       return [
         ratio('requests/s, instance on the same node, beside HAProxy', requests),
         ratio('bytes/s through one orchestrator, beside two forwards of OpenSSH', bytes),
-        figure({ name: 'memory for 1,000 connections', unit: 'MB', goal: { atMost: 30 } }, [
-          grownMb,
-        ]),
+        figure(
+          { name: 'memory of a worker for 1,000 connections', unit: 'MB', goal: { atMost: 30 } },
+          [grownMb],
+        ),
         figure(
           { name: 'instance killed → next connection answered', unit: 'ms', goal: { atMost: 50 } },
           await measureKills(deployment),
@@ -55,7 +54,7 @@ export const relay: Bench = {
       ];
     });
     logProgress('links of 10 ms');
-    return [...near, await measureDelayed()];
+    return [...near, ...(await measureDelayed())];
   },
 };
 
@@ -75,6 +74,7 @@ async function startServer(
     placement: node === undefined ? {} : { node },
     replicas,
     resources: RESOURCES,
+    restart: { backoff: '100ms', maxBackoff: '1s' },
   });
   await deployment.running('root', 'db', replicas);
 }
@@ -135,9 +135,24 @@ function ratio(name: string, [own = [], other = []]: readonly (readonly number[]
   return figure({ name, unit: '×', goal: { atLeast: 0.5 } }, shares);
 }
 
+/** On a new worker, so it includes the code that the first connection loads. */
+async function measureMemory(deployment: Deployment): Promise<number> {
+  const { pid } = await deployment.addNode('garching-3', 'garching');
+  await deployment.apply('root', 'idle', { placement: { node: 'garching-3' } });
+  await deployment.running('root', 'idle', 1);
+  const before = readUsage(pid).residentBytes;
+  await startClient(deployment, 'held', 'garching-3', 1);
+  const areOpen = async () => (await linesOf(deployment, 'held')).includes('0 1000');
+  await deployment.until('the connections are open', areOpen, 60_000);
+  const grownMb = (readUsage(pid).residentBytes - before) / 1e6;
+  await deployment.remove('root', 'held');
+  return grownMb;
+}
+
 /** Each sample is the slowest connection after an instance was killed. */
 async function measureKills(deployment: Deployment): Promise<readonly number[]> {
-  await startServer(deployment, { replicas: 2 });
+  await deployment.remove('root', 'db');
+  await startServer(deployment, { node: 'garching-1', replicas: 2 });
   await startClient(deployment, 'first', 'garching-2', 1_000_000);
   const count = async () => valuesOf(await linesOf(deployment, 'first'), 0).length;
   await deployment.until('the client runs', async () => (await count()) > 100, 20_000);
@@ -155,7 +170,7 @@ async function measureKills(deployment: Deployment): Promise<readonly number[]> 
   return slowest;
 }
 
-async function measureDelayed(): Promise<Figure> {
+async function measureDelayed(): Promise<readonly Figure[]> {
   const network = await Network.open();
   try {
     return await withDeployment({ nodes: 2, network }, async (deployment) => {
@@ -164,10 +179,19 @@ async function measureDelayed(): Promise<Figure> {
       const [took = []] = await measure(deployment, 'first', 'root-2');
       const roundTripMs = 4 * DELAY_MS;
       const name = 'connect to first byte, in round trips between the ends (20 ms)';
-      return figure(
-        { name, unit: '×', goal: { atMost: 2.5 } },
-        took.map((ms) => ms / roundTripMs),
-      );
+      await network.limitRate('root-1', 10);
+      const [beside = []] = await measure(deployment, 'beside', 'root-2');
+      const comparison = 'the queue of the link holds 400 ms';
+      return [
+        figure(
+          { name, unit: '×', goal: { atMost: 2.5 } },
+          took.map((ms) => ms / roundTripMs),
+        ),
+        figure(
+          { name: 'the same beside a transfer that fills 10 Mbit/s', unit: 'ms', comparison },
+          beside,
+        ),
+      ];
     });
   } finally {
     await network.close();

@@ -35,8 +35,8 @@ const kinds = {
     let received = 0, since = 0;
     for await (const chunk of socket) {
       received += chunk.length;
-      if (since === 0 && received > 5e6) { received = 0; since = performance.now(); }
-      if (received > 50e6) break;
+      if (since === 0 && received > 20e6) { received = 0; since = performance.now(); }
+      if (received > 200e6) break;
     }
     return received / 1e3 / (performance.now() - since);
   },
@@ -59,9 +59,19 @@ const kinds = {
     socket.destroy();
     return took;
   },
+  async beside(address) {
+    const transfer = open(address);
+    transfer.write('S');
+    let received = 0;
+    await new Promise((done) => transfer.on('data', (chunk) => (received += chunk.length) > 2e6 && done()));
+    const took = [];
+    while (took.length < 9) took.push(await kinds.first(address));
+    transfer.destroy();
+    return took.sort((a, b) => a - b)[4];
+  },
   async held(address) {
     const sockets = Array.from({ length: 1000 }, () => open(address));
-    for (const socket of sockets) { socket.write('x'); await once(socket, 'data'); }
+    await Promise.all(sockets.map((socket) => { socket.write('x'); return once(socket, 'data'); }));
     return sockets.length;
   },
 };

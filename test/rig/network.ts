@@ -163,6 +163,12 @@ export class Network {
     await this.#change([this.#link(one, other), this.#link(other, one)], { delayMs });
   }
 
+  /** Limits what the host sends. As in many routers, up to 400 ms of packets wait in a queue. */
+  limitRate(name: string, megabits: number): Promise<void> {
+    const queue = `tbf rate ${megabits}mbit burst 32k latency 400ms`.split(' ');
+    return this.#runAt(name, 'tc', 'qdisc', 'add', 'dev', 'out', 'root', ...queue);
+  }
+
   /** Drops the packets that `from` sends to `to`. */
   async cutOneWay(from: string, to: string): Promise<void> {
     await this.#change([this.#link(from, to)], { isCut: true });
