@@ -7,7 +7,6 @@ set -eu
 tools='
 dockerd:docker.io
 docker:docker.io
-podman:podman
 busybox:busybox-static
 mosquitto:mosquitto
 etcd:etcd-server
@@ -21,6 +20,12 @@ ip:iproute2
 setpriv:util-linux
 dig:bind9-dnsutils
 '
+# Only `npm run test:long` needs these.
+[ "${TENDRIL_TEST_SERIES:-}" != long ] || tools="$tools
+podman:podman
+caddy:caddy
+prometheus:prometheus
+"
 
 programs=''
 packages=''
