@@ -8,12 +8,12 @@ import type { ApiClient } from './api/api-client.ts';
 import { follow } from './api/follow.ts';
 import { HintedError } from './hinted-error.ts';
 import { showProgress, type WaitStatus } from './output/progress.ts';
-import type { Shell } from './shell.ts';
+import { printable, type Shell } from './shell.ts';
 
 /** How long an instance has to run without a crash. */
 const STABLE_AFTER_MS = 2_000;
 
-/** Services in one line of progress. */
+/** Services in one line of progress, and warnings about a service. */
 const SHOWN_MAX = 8;
 
 /** What the user should know after `waitForServices`. */
@@ -23,6 +23,17 @@ export async function runningMessage(client: ApiClient, name: string): Promise<s
   return wanted === 0
     ? `service/${name} has no instances now, so its program was not tried`
     : `service/${name} is running`;
+}
+
+/** What nodes say about running instances, for example that they cannot close a port. */
+export async function warningsAbout(client: ApiClient, name: string): Promise<string> {
+  const instances = await client.instances(name);
+  const warned = instances.filter((instance) => isReady(instance) && instance.reason !== '');
+  const lines = warned.map(({ id, node, reason }) => `warning: ${id} on ${node}: ${reason}`);
+  return lines
+    .slice(0, SHOWN_MAX)
+    .map((line) => `${printable(line)}\n`)
+    .join('');
 }
 
 /** Throws `timed_out` with the reasons. */

@@ -62,9 +62,10 @@ export function register(program: Command, shell: Shell): void {
           for (const name of topologies)
             shell.stdout.write(`${await formedMessage(client, name)}\n`);
       }
-      const { runningMessage, waitForServices } = await import('../wait-running.ts');
+      const { runningMessage, waitForServices, warningsAbout } = await import('../wait-running.ts');
       const names = namesOf('Service');
       await waitForServices(client, shell, names, flags.timeout);
+      for (const name of names) shell.stderr.write(await warningsAbout(client, name));
       if (flags.output === 'text')
         for (const name of names) shell.stdout.write(`${await runningMessage(client, name)}\n`);
     });
