@@ -22,16 +22,23 @@ import {
 } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { SerialQueue } from '../../async/serial-queue.ts';
 import type { StoredBlob } from '../../core/artifacts/make-room.ts';
+import { limits } from '../../core/base/limits.ts';
 import type { FolderFile } from '../../core/model/artifact.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { BlobDraft, BlobStore } from '../../ports/blob-store.ts';
 import { codedBlobError, isMissing } from './blob-errors.ts';
 
 const READ_BYTES = 256 * 1024;
+/** One record of TLS. */
+const READ_BYTES_MIN = 16 * 1024;
 const COMPLETE_MODE = 0o555;
 
 export class FileBlobStore implements BlobStore {
+  /** Readers take turns, so that the log and the heartbeats do not wait for a thousand of them. */
+  readonly #reads = new SerialQueue();
+  #readers = 0;
   readonly #directory: string;
 
   constructor(directory: string) {
@@ -85,12 +92,22 @@ export class FileBlobStore implements BlobStore {
 
   async *read(hash: string, from: number): AsyncGenerator<Uint8Array> {
     const file = await this.#open(hash);
+    this.#readers += 1;
     try {
-      const options = { start: from, highWaterMark: READ_BYTES, autoClose: false };
-      for await (const chunk of file.createReadStream(options)) yield chunk as Buffer;
+      for (let at = from; ; ) {
+        const { buffer, bytesRead } = await this.#reads.run(() => {
+          const share = Math.floor(limits.blobReadBytes / this.#readers);
+          const bytes = Math.max(READ_BYTES_MIN, Math.min(share, READ_BYTES));
+          return file.read(Buffer.allocUnsafe(bytes), 0, bytes, at);
+        });
+        if (bytesRead === 0) return;
+        at += bytesRead;
+        yield buffer.subarray(0, bytesRead);
+      }
     } catch (error) {
       throw codedBlobError(error);
     } finally {
+      this.#readers -= 1;
       await file.close();
     }
   }

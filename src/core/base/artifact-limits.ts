@@ -39,6 +39,11 @@ export const artifactLimits = {
   diskReserveBytes: 256 * 1024 * 1024,
   /** Files that a machine fetches at the same time. Protects its memory and its link. */
   blobFetches: 4,
+  /**
+   * What all readers of stored files get in one piece each, together. Protects the memory of an
+   * orchestrator when all of its children fetch a file at once.
+   */
+  blobReadBytes: 8 * 1024 * 1024,
   /** Time without any bytes of a file that is fetched. Protects a start from a link that hangs. */
   blobIdleMs: 30_000,
 } as const;
