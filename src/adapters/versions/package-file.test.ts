@@ -29,7 +29,7 @@ test('a package names its version and its platform', async () => {
 
 test.each([
   ['it is truncated', good.subarray(0, -10)],
-  ['is incomplete', gzipSync(gunzipSync(good).subarray(0, 1_100))],
+  ['damaged or incomplete', gzipSync(gunzipSync(good).subarray(0, 1_100))],
   ['not a .tgz file', Buffer.from('!<arch>\ndebian-binary')],
   ['not tendril for one platform', pack('package/package.json')],
   ['unpacks to over', gzipSync(Buffer.alloc(limits.packageBytes + 1), { level: 1 })],
