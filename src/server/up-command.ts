@@ -55,14 +55,15 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
     stopped.abort();
   };
   const { DOCKER_HOST: dockerHost } = shell.env;
-  const node = await up(
+  const starting: Promise<RunningNode> = up(
     { ...parseFlags(flags), directory, token, environmentToken, dockerHost },
     {
       loggerOf,
       software: previous === undefined ? shell.software : onTrial(shell.software, previous),
       openUpgrader: (logger) => {
-        upgrader ??= import('./upgrader.ts').then(
-          ({ Upgrader }) =>
+        // A version must not pass its trial before all of its parts have started.
+        upgrader ??= Promise.all([import('./upgrader.ts'), starting]).then(
+          ([{ Upgrader }]) =>
             new Upgrader(
               { clock: systemClock, logger, restart },
               { directory, launch, version: shell.software },
@@ -76,6 +77,7 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
       },
     },
   );
+  const node = await starting;
   const { name } = node.profile;
   const logger = loggerOf(name);
   const context = await announce(node, flags, shell, logger);

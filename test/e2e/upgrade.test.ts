@@ -37,5 +37,7 @@ test('an upgrade reaches node, cluster and root, and touches no instance', async
   const { pid } = site.root;
   expect(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')).toBe('');
 
-  expect((await upgrade('--cluster', 'garching')).stdout).toContain('\n2 unchanged\n');
+  expect((await upgrade('--cluster', 'garching')).stdout).toContain(
+    '\ngarching/garching: has 9.0.0 already\n2 unchanged\n',
+  );
 });

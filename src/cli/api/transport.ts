@@ -76,6 +76,13 @@ interface RetriedRequest<T> {
   readonly temporary: readonly ErrorCode[];
 }
 
+interface JsonOptions extends RequestOptions, Pick<RetriedRequest<unknown>, 'waitMs'> {
+  /** Instead of the cluster of the target. */
+  readonly cluster?: ClusterPath;
+  /** The caller repeats the request itself, so each error of the API is final. */
+  readonly isPoll?: boolean;
+}
+
 export class ApiTransport {
   readonly #target: OrchestratorTarget;
   readonly #options: TransportOptions;
@@ -158,18 +165,18 @@ export class ApiTransport {
   json(
     method: string,
     path: string,
-    { waitMs, ...options }: RequestOptions & Pick<RetriedRequest<unknown>, 'waitMs'> = {},
+    { cluster = this.cluster, isPoll, waitMs, ...options }: JsonOptions = {},
   ): Promise<unknown> {
     const isRead = method === 'GET';
     // Behind a replica that works, a cluster may be slow.
-    const isOneOfSeveral = this.#known.length > 1 && this.cluster.length === 0;
+    const isOneOfSeveral = this.#known.length > 1 && cluster.length === 0;
     const headers = { ...(isRead ? {} : { 'idempotency-key': randomUUID() }), ...options.headers };
     return this.#withRetries({
       attempt: async (server, timeouts) => {
         const { head, body } = await this.#exchange.json(
           server,
           method,
-          routeInCluster(this.cluster, path),
+          routeInCluster(cluster, path),
           { ...options, headers },
           timeouts,
         );
@@ -181,7 +188,7 @@ export class ApiTransport {
       waitMs,
       retriesUnreachable: false,
       // A write gets `unavailable` if its leader lost the leadership before the commit.
-      temporary: isRead ? LEADERLESS : [...LEADERLESS, 'unavailable'],
+      temporary: isPoll ? [] : isRead ? LEADERLESS : [...LEADERLESS, 'unavailable'],
     });
   }
 

@@ -1,4 +1,4 @@
-/** The routes for upgrades, at any orchestrator below the chosen one (ADR 0035). */
+/** The routes for upgrades (ADR 0035). Paths of clusters begin at the root, not at `--cluster`. */
 import type * as z from 'zod/mini';
 import { clusterListSchema, nodeListSchema } from '../../api/schemas.ts';
 import { groupViewSchema, type ReplicaView } from '../../core/model/replicas.ts';
@@ -8,12 +8,12 @@ import {
   upgradeReportSchema,
 } from '../../core/model/upgrade.ts';
 import type { ChildView } from '../../core/model/views.ts';
-import { type ClusterPath, routeInCluster } from '../context/cluster-path.ts';
+import type { ClusterPath } from '../context/cluster-path.ts';
 import { accept } from './accept.ts';
 import type { ApiTransport } from './transport.ts';
 
 /** The answer may wait for a node that restarts. The command shows that itself. */
-const RESTART_MS = 30_000;
+const POLL = { isPoll: true, waitMs: 30_000 } as const;
 
 export interface OrchestratorMembers {
   readonly nodes: readonly ChildView[];
@@ -30,7 +30,7 @@ export class UpgradeClient {
 
   async members(cluster: ClusterPath): Promise<OrchestratorMembers> {
     const get = async <S extends z.core.$ZodType>(schema: S, route: string) =>
-      accept(schema, await this.#transport.json('GET', routeInCluster(cluster, route)));
+      accept(schema, await this.#transport.json('GET', route, { cluster }));
     const [nodes, clusters, { replicas }] = await Promise.all([
       get(nodeListSchema, '/v1/nodes'),
       get(clusterListSchema, '/v1/clusters'),
@@ -40,13 +40,12 @@ export class UpgradeClient {
   }
 
   async send(cluster: ClusterPath, node: string, body: UpgradeOrder): Promise<UpgradeReport> {
-    const route = routeInCluster(cluster, `/v1/upgrades/${node}`);
-    const answer = await this.#transport.json('POST', route, { body, waitMs: RESTART_MS });
+    const options = { ...POLL, body, cluster };
+    const answer = await this.#transport.json('POST', `/v1/upgrades/${node}`, options);
     return accept(upgradeReportSchema, answer);
   }
 
   async expectRestart(cluster: ClusterPath, child: string): Promise<void> {
-    const route = routeInCluster(cluster, `/v1/restarts/${child}`);
-    await this.#transport.json('PUT', route, { waitMs: RESTART_MS });
+    await this.#transport.json('PUT', `/v1/restarts/${child}`, { ...POLL, cluster });
   }
 }

@@ -23,6 +23,7 @@ export async function survey(
     // A free node that is in use belongs to its formed cluster.
     .filter(({ name, state }) => !replicaNames.has(name) && state !== 'used')
     .filter((node) => isOnline(node.name, isConnected(node)));
+  const online = replicas.filter(({ connected, name }) => isOnline(name, connected !== false));
   const below: OrchestratorTree[] = [];
   for (const cluster of clusters) {
     if (!isOnline(cluster.name, isConnected(cluster), 'the whole cluster is offline')) continue;
@@ -33,5 +34,5 @@ export async function survey(
       passOver([...path, cluster.name], error.message);
     }
   }
-  return { path, workers: workers.map(({ name }) => name), replicas, clusters: below };
+  return { path, workers: workers.map(({ name }) => name), replicas: online, clusters: below };
 }

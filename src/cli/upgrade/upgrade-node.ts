@@ -11,6 +11,7 @@ import {
 } from '../../core/upgrade/node-upgrade.ts';
 import type { UpgradedNode } from '../../core/upgrade/schedule.ts';
 import type { UpgradeClient } from '../api/upgrade-client.ts';
+import type { ClusterPath } from '../context/cluster-path.ts';
 
 export interface SentPackage extends PackageFacts {
   readonly file: FileBlob;
@@ -30,17 +31,16 @@ export async function upgradeNode(
   sent: SentPackage,
   onReport: (report: UpgradeReport) => void,
 ): Promise<UpgradeOutcome> {
-  const upgrade = new NodeUpgrade(sent);
+  const upgrade = new NodeUpgrade(sent, performance.now());
   const send = (step: UpgradeOrder['step']) =>
     client.send(node.cluster, node.name, { step, version: sent.version, package: sent.file });
-  let renewal: NodeJS.Timeout | undefined;
+  const ended = new AbortController();
+  let announced: Promise<void> | undefined;
   let move: UpgradeMove = { type: 'order', step: 'report' };
   try {
     for (let pauseMs = FIRST_PAUSE_MS; move.type === 'order'; ) {
-      if (upgrade.isRestarting && renewal === undefined) {
-        await announceRestart(client, node);
-        renewal = setInterval(() => void announceRestart(client, node), RENEWAL_MS);
-      }
+      if (upgrade.isRestarting) announced ??= announceRestart(client, node, ended.signal);
+      await announced;
       try {
         const report = await send(move.step);
         onReport(report);
@@ -56,7 +56,7 @@ export async function upgradeNode(
     if (move.type === 'failed') await send('cancel').catch(() => undefined);
     return move;
   } finally {
-    clearInterval(renewal);
+    ended.abort();
   }
 }
 
@@ -69,14 +69,20 @@ function moveAfter(error: unknown, upgrade: NodeUpgrade): UpgradeMove {
 }
 
 /**
- * Without a replica, its cluster may be silent at the parent. A failure does no harm: the call is
- * repeated.
+ * Resolves after the first notice, and repeats it until `ended`. Without a replica, its cluster may
+ * be silent at the parent.
  */
-async function announceRestart(client: UpgradeClient, node: UpgradedNode): Promise<void> {
-  const { cluster, isReplica, name } = node;
+async function announceRestart(
+  client: UpgradeClient,
+  { cluster, isReplica, name }: UpgradedNode,
+  ended: AbortSignal,
+): Promise<void> {
+  const renew = async (parent: ClusterPath, child: string): Promise<void> => {
+    if (ended.aborted) return;
+    await client.expectRestart(parent, child).catch(() => undefined); // it may restart itself
+    setTimeout(() => void renew(parent, child), RENEWAL_MS).unref();
+  };
   const clusterName = isReplica ? cluster.at(-1) : undefined;
-  await Promise.allSettled([
-    client.expectRestart(cluster, name),
-    clusterName && client.expectRestart(cluster.slice(0, -1), clusterName),
-  ]);
+  if (clusterName !== undefined) await renew(cluster.slice(0, -1), clusterName);
+  await renew(cluster, name);
 }

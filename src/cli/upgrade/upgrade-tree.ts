@@ -16,6 +16,7 @@ import { type SentPackage, upgradeNode } from './upgrade-node.ts';
 export class TreeUpgrade {
   readonly #shell: Shell;
   readonly #client: UpgradeClient;
+  readonly #top: ClusterPath;
   readonly #package: SentPackage;
   /** What each node does that is being upgraded. */
   readonly #activities = new Map<UpgradedNode, string>();
@@ -25,12 +26,13 @@ export class TreeUpgrade {
   constructor(shell: Shell, transport: ApiTransport, sent: SentPackage) {
     this.#shell = shell;
     this.#client = new UpgradeClient(transport);
+    this.#top = transport.cluster;
     this.#package = sent;
   }
 
   /** Throws `Exit` unless all nodes have the version at the end. */
   async run(maxParallel: number): Promise<void> {
-    const tree = await survey(this.#client, [], (path, reason) =>
+    const tree = await survey(this.#client, this.#top, (path, reason) =>
       this.#ended(path, { type: 'passedOver', reason }),
     );
     const schedule = new UpgradeSchedule(upgradeOrderOf(tree), maxParallel);
@@ -97,10 +99,12 @@ export class TreeUpgrade {
   }
 }
 
-function activityOf({ phase, receivedBytes }: UpgradeReport, { file }: SentPackage): string {
+function activityOf(report: UpgradeReport, { file, version }: SentPackage): string {
+  const { phase, receivedBytes } = report;
   if (phase === 'preparing')
     return `has ${readableBytes(receivedBytes)} of ${readableBytes(file.bytes)}`;
-  return phase === 'idle' || phase === 'failed' ? 'begins' : 'restarts';
+  if (report.version === version) return `reports ${version}`;
+  return phase === 'idle' || phase === 'failed' ? `runs ${report.version}` : 'restarts';
 }
 
 function describe(outcome: UpgradeOutcome, version: string): string {

@@ -4,9 +4,9 @@ import { NodeUpgrade, type UpgradeMove } from './node-upgrade.ts';
 
 /** `1 idle`: version 1.0.0 reports this phase. `-`: no answer. Each takes a minute. */
 function movesAfter(answers: string, platform = 'linux-x64'): string {
-  const upgrade = new NodeUpgrade({ version: '2.0.0', platform: 'linux-x64' });
+  const upgrade = new NodeUpgrade({ version: '2.0.0', platform: 'linux-x64' }, 0);
   const moves = answers.split(', ').map((answer, minute): UpgradeMove => {
-    const nowMs = (minute + 1) * 60_000;
+    const nowMs = minute * 60_000;
     if (answer === '-') return upgrade.unanswered('silent', nowMs);
     const [major, phase] = answer.split(' ') as [string, UpgradeReport['phase']];
     const report = { version: `${major}.0.0`, platform, phase, receivedBytes: 0, problem: 'broke' };
@@ -27,7 +27,8 @@ test.each([
     'prepare, report, restart, report, report, confirm, report, upgraded',
   ],
   ['has the version', '2 idle', 'unchanged'],
-  ['is offline', '-', 'passedOver: silent'],
+  ['is offline', '-, -', 'report, passedOver: silent'],
+  ['is behind an election', '-, 1 idle', 'report, prepare'],
   ['was left on trial', '2 trial, 2 restarting, 2 idle', 'confirm, report, upgraded'],
   ['has failed before', '1 failed, 1 failed', 'prepare, failed: broke'],
   ['restarts while it fetches', '1 idle, 1 preparing, 1 idle', 'prepare, report, prepare'],

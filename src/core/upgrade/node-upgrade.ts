@@ -27,6 +27,8 @@ export type UpgradeMove =
 
 /** The launcher waits for the whole trial, and then the old version has to connect again. */
 const SILENCE_MS = limits.upgradeTrialMs + 60_000;
+/** Before the first order. The last restart may have caused an election on the way to the node. */
+const FIRST_SILENCE_MS = 30_000;
 
 const ASK_AGAIN = { type: 'order', step: 'report' } as const;
 
@@ -35,9 +37,10 @@ export class NodeUpgrade {
   /** The furthest order so far. */
   #stage: 'none' | 'prepare' | 'restart' = 'none';
   #from = '';
-  #heardMs = 0;
+  #heardMs: number;
 
-  constructor(facts: PackageFacts) {
+  constructor(facts: PackageFacts, nowMs: number) {
+    this.#heardMs = nowMs;
     this.#package = facts;
   }
 
@@ -47,8 +50,8 @@ export class NodeUpgrade {
   }
 
   reported(report: UpgradeReport, nowMs: number): UpgradeMove {
-    if (report.phase !== 'starting' || this.#heardMs === 0) this.#heardMs = nowMs;
     if (report.phase === 'starting') return this.#wait('it has not joined its group', nowMs);
+    this.#heardMs = nowMs;
     if (report.version === this.#package.version) return this.#hasNewVersion(report);
     if (report.platform !== this.#package.platform) {
       const reason = `it is ${report.platform}, the package is for ${this.#package.platform}`;
@@ -60,8 +63,9 @@ export class NodeUpgrade {
 
   /** The node, or an orchestrator on the way, cannot be reached. */
   unanswered(problem: string, nowMs: number): UpgradeMove {
-    if (this.#stage === 'none') return { type: 'passedOver', reason: problem };
-    return this.#wait(problem, nowMs);
+    if (this.#stage !== 'none') return this.#wait(problem, nowMs);
+    const isOffline = nowMs - this.#heardMs >= FIRST_SILENCE_MS;
+    return isOffline ? { type: 'passedOver', reason: problem } : ASK_AGAIN;
   }
 
   #wait(problem: string, nowMs: number): UpgradeMove {

@@ -9,7 +9,7 @@
 
 /** An orchestrator, and all that is connected below it. */
 export interface OrchestratorTree {
-  /** From the orchestrator that the operator has called. Empty for that one. */
+  /** Empty for the root. */
   readonly path: readonly string[];
   /** Also free nodes. */
   readonly workers: readonly string[];
