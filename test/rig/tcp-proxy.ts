@@ -18,6 +18,9 @@ export class TcpProxy {
   readonly port: number;
   /** Through it since the start, both directions, TLS and all. */
   bytes = 0;
+  /** Of all connections and both directions together. Null: no limit. */
+  bytesPerSecond: number | null = null;
+  #busyUntilMs = 0;
 
   private constructor(server: Server, targetPort: () => number) {
     this.#server = server;
@@ -51,6 +54,7 @@ export class TcpProxy {
       from.setNoDelay();
       from.on('data', (chunk) => {
         this.bytes += chunk.length;
+        this.#throttle(from, chunk.length);
       });
       from.pipe(to);
       from.on('error', () => undefined);
@@ -59,6 +63,15 @@ export class TcpProxy {
         if (!this.#silenced.has(from)) to.destroy();
       });
     }
+  }
+
+  /** The sender waits until the link has carried these bytes, and all before them. */
+  #throttle(from: Socket, bytes: number): void {
+    if (this.bytesPerSecond === null) return;
+    const nowMs = performance.now();
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs) + (bytes / this.bytesPerSecond) * 1_000;
+    from.pause();
+    setTimeout(() => from.resume(), this.#busyUntilMs - nowMs);
   }
 
   /**
