@@ -28,6 +28,8 @@ export interface BenchContext {
   readonly idleMinutes: number;
   /** Number of replicas of the orchestrator in the second part of `footprint`. */
   readonly replicas: number;
+  /** Number of sites in `upgrade`. */
+  readonly sites: number;
   /** Saves a plot as `NAME.svg`. The results page shows it below the table. */
   readonly savePlot: (name: string, title: string, svg: string) => void;
 }

@@ -114,6 +114,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./exec.ts')).exec,
   },
   {
+    name: 'upgrade',
+    summary: 'an upgrade of 20 sites with three nodes each, over links of 10 Mbit/s',
+    load: async () => (await import('./upgrade.ts')).upgrade,
+  },
+  {
     name: 'tasks',
     summary: 'tasks: order and speed of the queue, and processes on two nodes',
     load: async () => (await import('./tasks/tasks.ts')).tasks,

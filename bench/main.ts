@@ -12,6 +12,7 @@ npm run bench -- NAME [NAME ...]         run them; "all" runs every benchmark
   --record         save the results in bench/results/
   --minutes N      duration of the idle measurement of footprint (default 10)
   --replicas N     replicas of the orchestrator with 1 to 30 workers in footprint (default 1)
+  --sites N        sites in upgrade (default 20, which need about 6 GB of memory)
 `;
 
 async function main(): Promise<number> {
@@ -22,6 +23,7 @@ async function main(): Promise<number> {
       record: { type: 'boolean', default: false },
       minutes: { type: 'string', default: '10' },
       replicas: { type: 'string', default: '1' },
+      sites: { type: 'string', default: '20' },
     },
   });
   const idleMinutes = Number(values.minutes);
@@ -29,6 +31,8 @@ async function main(): Promise<number> {
   const replicas = Number(values.replicas);
   if (![1, 2, 3, 4, 5, 6, 7].includes(replicas))
     throw new Error('--replicas: expected a number from 1 to 7');
+  const sites = Number(values.sites);
+  if (!Number.isInteger(sites) || sites < 1) throw new Error('--sites: expected a whole number');
   if (positionals.length === 0) {
     const width = Math.max(...benches.map(({ name }) => name.length));
     for (const { name, summary } of benches)
@@ -46,7 +50,7 @@ async function main(): Promise<number> {
       logProgress(`${title}: ${writePlot(file, svg, values.record)}`);
       plots.push({ file, title });
     };
-    const figures = await bench.run({ logProgress, idleMinutes, replicas, savePlot });
+    const figures = await bench.run({ logProgress, idleMinutes, replicas, sites, savePlot });
     const report = { ...header, figures, plots };
     if (values.record) saveReport(report);
     process.stdout.write(values.json ? `${JSON.stringify(report)}\n` : `${formatTable(report)}\n`);
