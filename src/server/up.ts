@@ -12,7 +12,7 @@ import type { Logger } from '../ports/logger.ts';
 import type { Store } from '../ports/store.ts';
 import { type Profile, readProfile, writeProfile } from './profile.ts';
 import { type NodeParts, runNode } from './run-node.ts';
-import { type UpOptions, updateProfile } from './update-profile.ts';
+import { tokenProblem, type UpOptions, updateProfile } from './update-profile.ts';
 import type { Upgrader } from './upgrader.ts';
 
 export interface UpContext {
@@ -41,6 +41,8 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
     const stored = await readProfile(store);
     const profile = await updateProfile({ store, clock }, options, stored);
     const logger = context.loggerOf(profile.name);
+    const problem = tokenProblem(options);
+    if (problem !== null) logger.warn({ problem }, 'the token is not used');
     const { stop, ...parts } = await runNode(
       { store, clock, logger },
       {

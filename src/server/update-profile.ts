@@ -112,18 +112,22 @@ export async function updateProfile(
   return profile;
 }
 
+/** Why the given token has no effect. Null: it has one, or there is no token. */
+export function tokenProblem({ join, parent, token, tokenFile }: UpOptions): string | null {
+  return (token ?? tokenFile) !== undefined && (join ?? parent) === undefined
+    ? 'a token needs an address: --join URL for a worker, or --parent URL for a cluster'
+    : null;
+}
+
 function checkOptions(options: UpOptions, stored: Profile | null): void {
   if (options.join !== undefined && options.parent !== undefined)
     throw new CodedError(
       'invalid_request',
       '--join makes a worker, --parent a cluster: give one of them',
     );
-  // Otherwise a new node would become a root, and a removed node would stay removed.
-  if ((options.token ?? options.tokenFile) && !(options.join ?? options.parent))
-    throw new CodedError(
-      'invalid_request',
-      'a token needs an address: --join URL for a worker, or --parent URL for a cluster',
-    );
+  // A new node would become a root. An existing node has to start, also with its old flags.
+  const problem = tokenProblem(options);
+  if (problem !== null && stored === null) throw new CodedError('invalid_request', problem);
   const name = options.name ?? stored?.name ?? defaultName();
   if (!isName(name))
     throw new CodedError(

@@ -299,6 +299,7 @@ test('a node that is removed is told so, and its instances are placed elsewhere'
   expect(said.find(({ level }) => level === 'error')?.problem).toContain(
     'To join again, give it a new token',
   );
+  expect(said.map(({ msg }) => msg)).toContain('the token is not used');
   await site.node('leaver').stop();
 
   // With a new token it joins again, under its name and with the same key.
