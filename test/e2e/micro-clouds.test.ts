@@ -49,11 +49,15 @@ spec: { nodes: { select: region=north }, data: { text: Welcome } }
 `;
 
 /** As a user beside the cluster, who cannot reach the root. */
-async function inCluster(...words: string[]): Promise<string> {
+function inCluster(...words: string[]): Promise<string> {
+  return atSite('--context', 'milan-north-m1', ...words);
+}
+
+async function atSite(...words: string[]): Promise<string> {
   const [program = '', ...prefix] = site.node('pi5').place?.command ?? [];
   const { stdout } = await promisify(execFile)(
     program,
-    [...prefix, process.execPath, PROGRAM, '--context', 'milan-north-m1', ...words],
+    [...prefix, process.execPath, PROGRAM, ...words],
     { env: site.env },
   );
   return stdout;
@@ -116,7 +120,7 @@ test('a cluster that ends gives its work to the others, and its nodes return', a
 });
 
 test('the users of a cluster need no root, and their services run without it', async () => {
-  await tendril('context', 'add', '--cluster', 'milan-north-m1');
+  await atSite('--context', 'root', 'context', 'add', '--cluster', 'milan-north-m1');
   // Otherwise the orchestrator would have to vouch for them.
   expect(await inCluster('events')).not.toContain('do not reach it over UDP');
   await network.cut(['root']);
