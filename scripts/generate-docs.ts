@@ -68,6 +68,7 @@ function shellOf(stdout: Shell['stdout']): Shell {
     isolation: unused,
     python: unused,
     latency: unused,
+    containers: unused,
     storedDecisions: unused,
   };
 }
