@@ -10,7 +10,7 @@ test.each<[LineSelection, string]>([
   [{ tailLines: 1 }, 'd'],
   [{ tailLines: 9 }, 'a\n\nc\nd'],
   [{ sinceMs: 20 }, 'c\nd'],
-  [{ untilMs: 30, tailLines: 2 }, '\nc\n'],
+  [{ sinceMs: 10, tailLines: 2 }, 'c\nd'],
 ])('selects %j, wherever the chunks end', async (selection, expected) => {
   const whole = Buffer.from(TIMED.join(''));
   for (const chunks of [[whole], [...whole].map((byte) => Uint8Array.of(byte))]) {

@@ -15,21 +15,18 @@ export interface LineSelection {
   readonly sinceMs?: number | undefined;
   readonly tailLines?: number | undefined;
   readonly timestamps?: boolean | undefined;
-  /** Only lines before this time. */
-  readonly untilMs?: number | undefined;
 }
 
 /** Returns the selected lines of `timed`, which has to end. */
 export async function* selectLines(
   timed: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  { sinceMs = 0, tailLines, timestamps, untilMs = Number.POSITIVE_INFINITY }: LineSelection,
+  { sinceMs = 0, tailLines, timestamps }: LineSelection,
 ): AsyncGenerator<Uint8Array> {
   let selected: Buffer[] = [];
   for await (const lines of linesOf(timed)) {
     for (const line of lines) {
       const atMs = Date.parse(line.toString('latin1', 0, TIMESTAMP_BYTES - 1));
-      if (atMs >= sinceMs && atMs < untilMs)
-        selected.push(timestamps ? line : line.subarray(TIMESTAMP_BYTES));
+      if (atMs >= sinceMs) selected.push(timestamps ? line : line.subarray(TIMESTAMP_BYTES));
     }
     if (tailLines === undefined) yield Buffer.concat(selected.splice(0));
     else if (selected.length > 2 * tailLines) selected = last(selected, tailLines);

@@ -11,7 +11,7 @@
  *  R4. `stop` sends SIGTERM, waits for the grace period, then sends SIGKILL. It resolves when no
  *      process of the instance runs any more, and at once for an unknown id.
  *  R5. The output of an instance is kept up to `limits.instanceLogBytes`, also while this program
- *      does not run. While this program runs, the time of a line is at most about a second late.
+ *      does not run. While this program runs, the time of a line is exact to about a second.
  *  R6. Expected failures, such as a missing command or image, reject with a `CodedError`. A failed
  *      start leaves no process behind.
  *  R7. `closedPorts` makes no connection to the instance. If it cannot see the ports, it reports

@@ -263,8 +263,10 @@ export function runtimeConformance(
       const query = { sinceMs, timestamps: true };
       const timed = await node.linesUntil('tick-1', (line) => line.endsWith('Z tick 4'), query);
       expect(timed.map((line) => line.slice(25))).toEqual([1, 2, 3, 4].map((n) => `tick ${n}`));
+      // Podman names whole seconds.
+      const earliestMs = sinceMs - (sinceMs % 1_000);
       for (const atMs of timed.map((line) => Date.parse(line.slice(0, 24))))
-        expect([atMs >= sinceMs, atMs <= Date.now()]).toEqual([true, true]);
+        expect([atMs >= earliestMs, atMs <= Date.now()]).toEqual([true, true]);
       expect(await node.lines('tick-1', { previous: true })).toEqual(first);
       expect(await node.lines('tick-1', { previous: true, tailLines: 1 })).toEqual(first.slice(-1));
     });

@@ -61,7 +61,7 @@ export async function* readContainerLogs(
   }
 }
 
-/** The engine takes the last lines before it applies `until`, so the lines are selected here. */
+/** The engine takes the last lines before it applies `until`, so they are taken here. */
 async function* readEndedRuns(
   engine: ContainerLogsComponents['engine'],
   { Id, State }: Container,
@@ -71,8 +71,14 @@ async function* readEndedRuns(
   // Before the first end, the engine reports the year 1.
   if (!(finishedMs > 0)) return;
   // The engine may stamp a last line after the end, and a first line before the start.
-  const untilMs = runs(State.Status) ? (finishedMs + Date.parse(State.StartedAt)) / 2 : undefined;
-  const { signal } = query;
-  const timed = await engine.containerLogs(Id, { follow: false, timestamps: true, signal });
-  yield* selectLines(timed ?? [], { ...query, untilMs });
+  const betweenMs = (finishedMs + Date.parse(State.StartedAt)) / 2;
+  const { signal, sinceMs, tailLines, timestamps } = query;
+  const timed = await engine.containerLogs(Id, {
+    follow: false,
+    timestamps: true,
+    since: sinceMs ? toSeconds(sinceMs) : undefined,
+    until: runs(State.Status) ? toSeconds(betweenMs) : undefined,
+    signal,
+  });
+  yield* selectLines(timed ?? [], { tailLines, timestamps });
 }

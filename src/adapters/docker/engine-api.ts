@@ -72,6 +72,7 @@ export interface EngineLogQuery {
   readonly tailLines?: number | undefined;
   /** Only output since this time: seconds since the epoch with decimals. */
   readonly since?: string | undefined;
+  readonly until?: string | undefined;
   readonly timestamps?: boolean | undefined;
   readonly signal: AbortSignal;
 }
@@ -254,6 +255,7 @@ export class EngineApi {
         timestamps: String(query.timestamps === true),
         tail: query.tailLines === undefined ? 'all' : String(query.tailLines),
         ...(query.since === undefined ? {} : { since: query.since }),
+        ...(query.until === undefined ? {} : { until: query.until }),
       },
       signal: query.signal,
     });
