@@ -85,3 +85,32 @@ test('logs INSTANCE -f names the replacement of the instance', async () => {
   });
   expect({ code, stderr }).toEqual({ code: 0, stderr: 'web-1 was replaced by web-2.\n' });
 });
+
+test('logs --previous shows the ended runs, or else the instance that was replaced', async () => {
+  rig.backend.logs.set('web-1', () => Readable.from(['replaced\n']));
+  let crashed: string[] = [];
+  rig.backend.logs.set('web-2', ({ previous }) => Readable.from(previous ? crashed : ['now\n']));
+  rig.backend.stageInstance(instanceView({ id: 'web-2', replaces: 'web-1' }));
+  expect(await rig.run('logs web-2 --previous')).toMatchObject({
+    stdout: 'replaced\n',
+    stderr: 'web-2 has not restarted. Before it, web-1 ran:\n',
+  });
+  crashed = ['crashed\n'];
+  expect((await rig.run('logs web-2 --previous')).stdout).toBe('crashed\n');
+  expect((await rig.run('logs web --previous')).stdout).toBe('web-2 | crashed\n');
+});
+
+test('logs --previous says that nothing has ended, and cannot be followed', async () => {
+  rig.backend.logs.set('web-1', () => Readable.from([]));
+  rig.backend.stageInstance(instanceView());
+  expect((await rig.run('logs web -p')).stderr).toContain('it has not restarted');
+  expect((await rig.run('logs web -p -f')).code).toBe(2);
+});
+
+test('logs --since takes a time, and refuses other words', async () => {
+  rig.backend.logs.set('web-1', ({ sinceMs }) => Readable.from([String(sinceMs)]));
+  rig.backend.stageInstance(instanceView());
+  expect((await rig.run('logs web-1 --since 1970-01-01T01:00:02+01:00')).stdout).toBe('2000');
+  for (const word of ['yesterday', '10', '2026-13-01'])
+    expect((await rig.run(`logs web-1 --since ${word}`)).stderr).toContain('Expected a duration');
+});
