@@ -16,6 +16,12 @@ function roundTrip(manifest: ServiceManifest) {
 const base = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'web' } } as const;
 
 describe('a written service', () => {
+  it('keeps an empty entrypoint', () => {
+    const spec = { runtime: 'container', image: 'x', entrypoint: [], command: ['y'] };
+    const { again, read } = roundTrip({ ...base, spec } as ServiceManifest);
+    expect(again).toEqual(read);
+  });
+
   it('has amounts with units', () => {
     const { written } = roundTrip({
       ...base,

@@ -104,14 +104,15 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
 }
 
 /**
- * An empty `command` replaces the command of the image, so it is kept. All other empty values are
- * defaults.
+ * An empty `command` or `entrypoint` replaces that of the image, so it is kept. All other empty
+ * values are defaults.
  */
 function withoutEmpty(value: object): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(value).filter(([key, inner]) => {
       if (inner === undefined) return false;
-      if (key === 'command' || typeof inner !== 'object' || inner === null) return true;
+      if (key === 'command' || key === 'entrypoint') return true;
+      if (typeof inner !== 'object' || inner === null) return true;
       return Object.keys(inner).length > 0;
     }),
   );
