@@ -5,7 +5,7 @@
 
 import type * as z from 'zod/mini';
 import { tolerant } from '../core/model/compatibility.ts';
-import { CodedError, ERRORS, type ErrorCode, type ErrorDetail } from '../core/model/errors.ts';
+import { CodedError, type ErrorDetail, withoutTitle } from '../core/model/errors.ts';
 import { validate } from '../core/model/validation.ts';
 import { type ChildView, isConnected } from '../core/model/views.ts';
 import { callChild, readAnswer } from './child-api.ts';
@@ -204,10 +204,4 @@ function refusalOf(body: unknown): CodedError | null {
   if (!parsed.ok) return null;
   const { code, message, details } = parsed.value.error;
   return new CodedError(code, withoutTitle(code, message), details as readonly ErrorDetail[]);
-}
-
-/** The constructor of CodedError adds the title of the code again. */
-function withoutTitle(code: ErrorCode, message: string): string {
-  const title = ERRORS[code].message;
-  return message.startsWith(title) ? message.slice(title.length).replace(/^: /, '') : message;
 }

@@ -4,13 +4,14 @@
  */
 import type { Writable } from 'node:stream';
 import { limits } from '../core/base/limits.ts';
+import { parseJson } from '../core/base/parse-json.ts';
 import {
   type DebugControl,
   type DebugOrder,
   debugControlSchema,
   debugOrderSchema,
 } from '../core/model/debug.ts';
-import { CodedError, ERRORS } from '../core/model/errors.ts';
+import { CodedError, withoutTitle } from '../core/model/errors.ts';
 import { ChunkReader } from './chunk-reader.ts';
 
 /** By their numbers. An empty frame on the channel `input` ends the input. */
@@ -34,8 +35,7 @@ export function controlFrame(control: DebugControl): Buffer {
 }
 
 export function failureFrame({ code, message }: CodedError): Buffer {
-  const problem = message.slice(ERRORS[code].message.length + ': '.length);
-  return controlFrame({ type: 'failed', code, problem });
+  return controlFrame({ type: 'failed', code, problem: withoutTitle(code, message) });
 }
 
 /** Null for a frame that this release does not know. Receivers ignore it (ADR 0019). */
@@ -44,7 +44,7 @@ export function parseFrame(frame: Buffer): DebugFrame | null {
   if (channel === undefined) return null;
   const bytes = frame.subarray(1);
   if (channel !== 'control') return { type: channel, bytes };
-  return debugControlSchema.safeParse(parseJson(bytes)).data ?? null;
+  return debugControlSchema.safeParse(parseJson(bytes.toString())).data ?? null;
 }
 
 /** The value of `DEBUG_HEADER`. */
@@ -53,7 +53,8 @@ export function formatOrder(order: DebugOrder): string {
 }
 
 export function parseOrder(header: unknown): DebugOrder {
-  const order = debugOrderSchema.safeParse(parseJson(Buffer.from(String(header), 'base64url')));
+  const json = Buffer.from(String(header), 'base64url').toString();
+  const order = debugOrderSchema.safeParse(parseJson(json));
   if (order.success) return order.data;
   throw new CodedError('node_unsuitable', 'its release does not know this kind of session');
 }
@@ -89,12 +90,4 @@ export async function writeBytes(stream: Writable, bytes: Uint8Array): Promise<v
     };
     stream.on('drain', done).on('close', done);
   });
-}
-
-function parseJson(bytes: Buffer): unknown {
-  try {
-    return JSON.parse(bytes.toString());
-  } catch {
-    return undefined;
-  }
 }

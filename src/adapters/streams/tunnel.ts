@@ -17,7 +17,7 @@ import type { Duplex } from 'node:stream';
 import { limits } from '../../core/base/limits.ts';
 import { FIRST_WINDOWS } from '../../core/connections/receive-windows.ts';
 import { TUNNEL_PATH } from '../../core/model/connections.ts';
-import { CodedError, ERRORS } from '../../core/model/errors.ts';
+import { CodedError, withoutTitle } from '../../core/model/errors.ts';
 import { FlowControl } from './flow-control.ts';
 
 const PROTOCOL = 'tendril-tunnel';
@@ -223,8 +223,7 @@ export function serveTunnel(
           stream.destroy();
           return;
         }
-        // The client adds the message of the code again.
-        const problem = encodeURIComponent(message.replace(`${ERRORS[code].message}: `, ''));
+        const problem = encodeURIComponent(withoutTitle(code, message));
         const answer = { [CODE_HEADER]: code, [PROBLEM_HEADER]: problem };
         stream.respond({ ':status': 503, ...answer }, { endStream: true });
       },

@@ -4,7 +4,13 @@ import {
   CERTIFICATE_OUT_OF_DATE,
   UNTRUSTED_CERTIFICATE,
 } from '../../core/base/certificate-verdicts.ts';
-import { CodedError, ERRORS, type ErrorCode, type ErrorDetail } from '../../core/model/errors.ts';
+import {
+  CodedError,
+  ERRORS,
+  type ErrorCode,
+  type ErrorDetail,
+  withoutTitle,
+} from '../../core/model/errors.ts';
 import { LEADER_HEADER } from '../../core/model/leadership.ts';
 
 /** A request that was not answered with 2xx. */
@@ -101,7 +107,7 @@ export function refusal(server: string, response: IncomingMessage, text: string)
       const leader = response.headers[LEADER_HEADER];
       return new Failure(
         'refused',
-        new CodedError(code, withoutPrefix(error.message, ERRORS[code].message), details),
+        new CodedError(code, withoutTitle(code, error.message), details),
         typeof leader === 'string' ? leader : null,
       );
     }
@@ -141,9 +147,4 @@ function codeOfStatus(status: number): ErrorCode {
   if (status === 409) return 'conflict';
   if (status >= 500) return 'unavailable';
   return 'invalid_request';
-}
-
-function withoutPrefix(message: string, prefix: string): string {
-  if (message === prefix) return '';
-  return message.startsWith(`${prefix}: `) ? message.slice(prefix.length + 2) : message;
 }

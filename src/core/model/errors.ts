@@ -353,3 +353,10 @@ export class CodedError extends Error {
     return ERRORS[this.code].hint;
   }
 }
+
+/** For an error that crosses a connection: the receiver's `CodedError` adds the title again. */
+export function withoutTitle(code: ErrorCode, message: string): string {
+  const title = ERRORS[code].message;
+  if (message === title) return '';
+  return message.startsWith(`${title}: `) ? message.slice(`${title}: `.length) : message;
+}
