@@ -32,7 +32,7 @@ export function asRequest(
  * As `OpenStreams.enter`. Ends the connection when the API closes, and when its token is revoked or
  * expires.
  */
-export function superviseUpgrade(
+export function superviseWebSocket(
   { backend, clock, streams }: RouteContext,
   reply: FastifyReply,
 ): AbortSignal {

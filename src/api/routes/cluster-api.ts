@@ -8,7 +8,7 @@ import { actorHeader } from '../actor.ts';
 import { callChild } from '../child-api.ts';
 import { type Api, callSignal, type RouteContext } from '../context.ts';
 import { sendStream } from '../streams.ts';
-import { superviseUpgrade } from '../web-sockets.ts';
+import { superviseWebSocket } from '../web-sockets.ts';
 
 /**
  * The cluster may need long before its answer begins: it receives a body over a slow link, or waits
@@ -59,7 +59,9 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
         if (rest.startsWith('..')) throw new CodedError('not_found', rest);
         const isDebug = isUpgrade(request.raw);
         if (isDebug) checkRole(request.role ?? 'viewer', 'admin');
-        const streaming = isDebug ? superviseUpgrade(context, reply) : context.streams.enter(reply);
+        const streaming = isDebug
+          ? superviseWebSocket(context, reply)
+          : context.streams.enter(reply);
         const { signal, settle } = callSignal(reply, context.clock, ANSWER_TIMEOUT_MS);
         const answer = await callChild((child) => context.backend.dialChild(child), {
           child: name,

@@ -13,7 +13,7 @@ import { actorOf } from '../actor.ts';
 import type { Api, RouteContext } from '../context.ts';
 import { invalid } from '../errors.ts';
 import { flag, integerText } from '../schemas.ts';
-import { superviseUpgrade } from '../web-sockets.ts';
+import { superviseWebSocket } from '../web-sockets.ts';
 
 const params = z.strictObject({
   name: z
@@ -55,7 +55,7 @@ export function debugRoutes(api: Api, context: RouteContext): void {
     const { request } = reply;
     if (!isUpgrade(request.raw) || !context.serveDebug)
       throw invalid('Upgrade', 'expected a request for a WebSocket');
-    superviseUpgrade(context, reply);
+    superviseWebSocket(context, reply);
     await context.serveDebug(request.raw, { instance, action, actor: actorOf(request) ?? '' });
     reply.hijack();
   };

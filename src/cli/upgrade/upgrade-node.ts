@@ -9,7 +9,7 @@ import {
   type UpgradeMove,
   type UpgradeOutcome,
 } from '../../core/upgrade/node-upgrade.ts';
-import type { UpgradedNode } from '../../core/upgrade/schedule.ts';
+import type { NodeToUpgrade } from '../../core/upgrade/schedule.ts';
 import type { UpgradeClient } from '../api/upgrade-client.ts';
 import type { ClusterPath } from '../context/cluster-path.ts';
 
@@ -27,7 +27,7 @@ const UNANSWERED: readonly ErrorCode[] = ['unreachable', 'unavailable', 'not_lea
 
 export async function upgradeNode(
   client: UpgradeClient,
-  node: UpgradedNode,
+  node: NodeToUpgrade,
   sent: SentPackage,
   onReport: (report: UpgradeReport) => void,
 ): Promise<UpgradeOutcome> {
@@ -74,7 +74,7 @@ function moveAfter(error: unknown, upgrade: NodeUpgrade): UpgradeMove {
  */
 async function announceRestart(
   client: UpgradeClient,
-  { cluster, isReplica, name }: UpgradedNode,
+  { cluster, isReplica, name }: NodeToUpgrade,
   ended: AbortSignal,
 ): Promise<void> {
   const renew = async (parent: ClusterPath, child: string): Promise<void> => {

@@ -2,7 +2,7 @@
 import { unreachable } from '../../core/base/assert.ts';
 import type { UpgradeReport } from '../../core/model/upgrade.ts';
 import type { UpgradeOutcome } from '../../core/upgrade/node-upgrade.ts';
-import { type UpgradedNode, UpgradeSchedule, upgradeOrderOf } from '../../core/upgrade/schedule.ts';
+import { type NodeToUpgrade, sequenceNodes, UpgradeSchedule } from '../../core/upgrade/schedule.ts';
 import type { ApiTransport } from '../api/transport.ts';
 import { UpgradeClient } from '../api/upgrade-client.ts';
 import type { ClusterPath } from '../context/cluster-path.ts';
@@ -19,7 +19,7 @@ export class TreeUpgrade {
   readonly #top: ClusterPath;
   readonly #package: SentPackage;
   /** What each node does that is being upgraded. */
-  readonly #activities = new Map<UpgradedNode, string>();
+  readonly #activities = new Map<NodeToUpgrade, string>();
   readonly #counts = { upgraded: 0, unchanged: 0, passedOver: 0, failed: 0 };
   #progress: ProgressDisplay | null = null;
 
@@ -35,7 +35,7 @@ export class TreeUpgrade {
     const tree = await survey(this.#client, this.#top, (path, reason) =>
       this.#ended(path, { type: 'passedOver', reason }),
     );
-    const schedule = new UpgradeSchedule(upgradeOrderOf(tree), maxParallel);
+    const schedule = new UpgradeSchedule(sequenceNodes(tree), maxParallel);
     const running = new Set<Promise<void>>();
     try {
       for (;;) {
@@ -53,7 +53,7 @@ export class TreeUpgrade {
     this.#summarise(schedule.waiting.length);
   }
 
-  async #upgrade(node: UpgradedNode, schedule: UpgradeSchedule): Promise<void> {
+  async #upgrade(node: NodeToUpgrade, schedule: UpgradeSchedule): Promise<void> {
     const outcome = await upgradeNode(this.#client, node, this.#package, (report) => {
       this.#activities.set(node, activityOf(report, this.#package));
       this.#showActivities();

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type OrchestratorTree, UpgradeSchedule, upgradeOrderOf } from './schedule.ts';
+import { type OrchestratorTree, sequenceNodes, UpgradeSchedule } from './schedule.ts';
 
 function tree(
   path: string[],
@@ -15,7 +15,7 @@ const TREE = tree([], ['free'], tree(['a'], ['a1', 'a2', 'a3']), tree(['b'], ['b
 
 /** The nodes that run together, if all take the same time. */
 function waves(maxParallel: number, isPassedOver = (_name: string) => false): string[] {
-  const schedule = new UpgradeSchedule(upgradeOrderOf(TREE), maxParallel);
+  const schedule = new UpgradeSchedule(sequenceNodes(TREE), maxParallel);
   const found: string[] = [];
   while (schedule.waiting.length > 0) {
     const wave = [];

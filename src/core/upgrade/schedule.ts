@@ -1,5 +1,5 @@
 /**
- * The order in which an upgrade reaches the nodes of a tree (ADR 0035).
+ * The sequence in which an upgrade reaches the nodes of a tree (ADR 0035).
  *
  *  UP1. A replica restarts only after all nodes below its orchestrator, and never together with
  *      another replica of it. The leader is the last.
@@ -17,43 +17,43 @@ export interface OrchestratorTree {
   readonly clusters: readonly OrchestratorTree[];
 }
 
-export interface UpgradedNode {
+export interface NodeToUpgrade {
   /** The path of its orchestrator. */
   readonly cluster: readonly string[];
   readonly name: string;
   readonly isReplica: boolean;
 }
 
-export function upgradeOrderOf(tree: OrchestratorTree): UpgradedNode[] {
+export function sequenceNodes(tree: OrchestratorTree): NodeToUpgrade[] {
   const { path: cluster } = tree;
   const replicas = tree.replicas.toSorted((a, b) => Number(a.leads) - Number(b.leads));
   return [
     ...tree.workers.map((name) => ({ cluster, name, isReplica: false })),
-    ...tree.clusters.flatMap(upgradeOrderOf),
+    ...tree.clusters.flatMap(sequenceNodes),
     ...replicas.map(({ name }) => ({ cluster, name, isReplica: true })),
   ];
 }
 
 export class UpgradeSchedule {
-  readonly #waiting: UpgradedNode[];
-  readonly #running = new Set<UpgradedNode>();
+  readonly #waiting: NodeToUpgrade[];
+  readonly #running = new Set<NodeToUpgrade>();
   /** Clusters that have the package, by their paths. */
   readonly #supplied = new Set<string>();
   readonly #maxParallel: number;
 
-  /** `nodes`: from `upgradeOrderOf`. */
-  constructor(nodes: readonly UpgradedNode[], maxParallel: number) {
+  /** `nodes`: from `sequenceNodes`. */
+  constructor(nodes: readonly NodeToUpgrade[], maxParallel: number) {
     this.#waiting = [...nodes];
     this.#maxParallel = maxParallel;
   }
 
   /** The nodes that have not begun. */
-  get waiting(): readonly UpgradedNode[] {
+  get waiting(): readonly NodeToUpgrade[] {
     return this.#waiting;
   }
 
   /** A node that may begin now. Null: another one has to end first, or none is left. */
-  take(): UpgradedNode | null {
+  take(): NodeToUpgrade | null {
     if (this.#running.size >= this.#maxParallel) return null;
     const index = this.#waiting.findIndex((node, at) => this.#mayBegin(node, at));
     const [node] = index === -1 ? [] : this.#waiting.splice(index, 1);
@@ -61,13 +61,13 @@ export class UpgradeSchedule {
     return node ?? null;
   }
 
-  /** `hasFetched`: false if the node was passed over. */
-  ended(node: UpgradedNode, hasFetched: boolean): void {
+  /** `hasFetched`: the node has fetched the package, so the clusters above it have it. */
+  ended(node: NodeToUpgrade, hasFetched: boolean): void {
     this.#running.delete(node);
     if (hasFetched) for (const cluster of clustersAbove(node)) this.#supplied.add(cluster);
   }
 
-  #mayBegin(node: UpgradedNode, index: number): boolean {
+  #mayBegin(node: NodeToUpgrade, index: number): boolean {
     const running = [...this.#running];
     if (node.isReplica) {
       const unfinished = [...running, ...this.#waiting.slice(0, index)];
@@ -79,10 +79,10 @@ export class UpgradeSchedule {
 }
 
 /** `eu` and `eu/munich` for a node of `eu/munich`. */
-function clustersAbove({ cluster }: UpgradedNode): string[] {
+function clustersAbove({ cluster }: NodeToUpgrade): string[] {
   return cluster.map((_, index) => cluster.slice(0, index + 1).join('/'));
 }
 
-function isBelow({ cluster }: UpgradedNode, path: readonly string[]): boolean {
+function isBelow({ cluster }: NodeToUpgrade, path: readonly string[]): boolean {
   return path.every((name, index) => cluster[index] === name);
 }
