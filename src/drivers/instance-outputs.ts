@@ -43,7 +43,7 @@ export class InstanceOutputs {
   async read(id: string, options: LogQuery, node?: string): Promise<Readable> {
     const { clock, driver } = this.#components;
     const { core } = driver;
-    // Only attempts of tasks have a dot in their id.
+    // The id of an attempt has a dot. So has the id of a copy, for which no task is found.
     if (id.includes('.')) {
       // A cluster forgets a run when its parent has recorded the result, which contains the node.
       const task = node === undefined ? taskToRead(core.state.tasks, id) : outputOn(node, id);
@@ -103,8 +103,8 @@ export class InstanceOutputs {
     if (child === this.#localNode && readLocalLogs) return readLocalLogs(instance, options);
     const link = driver.core.viewContext(clock.nowMs()).observations.children.get(child);
     // An earlier release would ignore these options, and return other lines.
-    const isNew = options.previous || options.timestamps || options.sinceMs !== undefined;
-    if (isNew && link?.session && !hasFeature(link.software, 'operations'))
+    const hasNewOptions = options.previous || options.timestamps || options.sinceMs !== undefined;
+    if (hasNewOptions && link?.session && !hasFeature(link.software, 'operations'))
       throw tooOldForLogs(child);
     return readLogs(await dialChild(child), instance, options, node);
   }

@@ -92,6 +92,7 @@ export class NodeConnections {
   /** For a user of a published port. `host`: the user speaks TLS with it. */
   connectUser(service: string, host: string | undefined, origin: Origin): Promise<Duplex> {
     const port = { protocol: 'tcp', host, origin } as const;
+    // No instance connects here, so the name of the service takes the place of its id.
     return this.#connectionsOf(service, service).connect('nearest', port);
   }
 

@@ -85,7 +85,7 @@ export class Relay implements Subsystem {
   readonly #components: RelayComponents;
   readonly #toChildren = new Map<string, KeptTunnel>();
   readonly #toParent: KeptTunnel;
-  /** Ends each tunnel that this replica serves. */
+  /** For each tunnel from a child or the parent, the function that ends it. */
   readonly #endServed = new Map<Duplex, () => void>();
   /** What the parent has listed, by the instance that uses a service. */
   readonly #parentTargets = new Map<string, ParentTargets>();
@@ -259,7 +259,7 @@ export class Relay implements Subsystem {
   }
 
   /**
-   * While the parent does not answer, its last answer counts. So a site that is cut off works on.
+   * While the parent does not answer, its last answer counts, so a cut-off site keeps working.
    * `assignment`: the id that the parent has for the instance that connects.
    */
   async #listAbove(

@@ -78,8 +78,8 @@ export class ServiceConnections {
         if (stream) return stream;
         break;
       } catch (error) {
-        const mayPass = error instanceof CodedError && error.code !== 'not_found';
-        if (!mayPass || clock.elapsedMs() >= untilMs) throw error;
+        const isTransient = error instanceof CodedError && error.code !== 'not_found';
+        if (!isTransient || clock.elapsedMs() >= untilMs) throw error;
         this.#problem = error.message;
         await sleep(clock, RETRY_MS);
         if (this.#isEnded) throw error;
@@ -201,7 +201,7 @@ export class ServiceConnections {
     return this.#records.get(id) ?? NEW_TARGET;
   }
 
-  /** Its present connections go on. */
+  /** Present connections with the target go on. */
   #forget(target: string): void {
     this.#sessions.get(target)?.end();
     this.#sessions.delete(target);
@@ -221,7 +221,7 @@ export class ServiceConnections {
     this.#targets = await listTargets(await tunnel.get(), this.#instance, this.#service);
     this.#listedMs = clock.elapsedMs();
     const listed = new Set(this.#targets.map(({ id }) => id));
-    // Instances of this node have no session, and those that have not answered have none any more.
+    // A target on this node, or a target that has failed, has a record but no session.
     for (const target of [...this.#sessions.keys(), ...this.#records.keys()])
       if (!listed.has(target)) this.#forget(target);
   }

@@ -6,9 +6,9 @@
  *   4096 1767225600000   the output up to byte 4096 was written by then
  *   4096 restart         the present run has begun at byte 4096
  *
- * The time is the modification time of the output. In the file, bytes count from the beginning of
- * the stored output. In the methods they are positions of a `LogFile`, which calls them one after
- * another. Failed writes are ignored: the output then gets the next time that was stored.
+ * The time is the modification time of the output. The index file counts bytes from the beginning
+ * of the stored output, but the methods take positions of a `LogFile`. Calls must not overlap.
+ * Failed writes are ignored: the output then gets the next time that was stored.
  */
 import { constants } from 'node:fs';
 import { readFile, rename, writeFile } from 'node:fs/promises';
@@ -39,7 +39,7 @@ export interface StoredRange {
 
 export class LogIndex {
   readonly #path: string;
-  /** The position of byte 0 of the file. */
+  /** The position that the index file calls byte 0. */
   #origin = 0;
   #count = 0;
   /** Only the last marks are in memory. They are enough for a reader that follows the output. */

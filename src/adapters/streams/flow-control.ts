@@ -42,7 +42,7 @@ export class FlowControl extends Duplex {
     return this.#windows === FIRST_WINDOWS ? null : this.#windows.baseRoundTripMs;
   }
 
-  /** The first ping finds empty queues. */
+  /** Call it before the first stream opens, so that the first ping finds empty queues. */
   control(session: Http2Session): void {
     this.#session = session;
     this.#sample(session);
@@ -85,9 +85,11 @@ export class FlowControl extends Duplex {
   #endWhenSilent(): void {
     let [lastBytes, silentMs] = [0, 0];
     const timer = setInterval(() => {
-      const isExpected = this.#streams.size > 0 || silentMs > 0 || this.#session?.closed;
-      const isSilent = isExpected && this.receivedBytes === lastBytes;
-      [lastBytes, silentMs] = [this.receivedBytes, isSilent ? silentMs + CHECK_MS : 0];
+      // An idle tunnel may be silent, unless it has to answer a probe or the end of its session.
+      const isDataExpected = this.#streams.size > 0 || silentMs > 0 || this.#session?.closed;
+      const isSilent = isDataExpected && this.receivedBytes === lastBytes;
+      lastBytes = this.receivedBytes;
+      silentMs = isSilent ? silentMs + CHECK_MS : 0;
       if (silentMs >= limits.tunnelSilenceMs) this.destroy();
       else if (isSilent) this.probe();
     }, CHECK_MS).unref();

@@ -47,7 +47,7 @@ export function resizeWindows(windows: ReceiveWindows, sample: WindowSample): Re
   const baseRoundTripMs = Math.min(windows.baseRoundTripMs, sample.roundTripMs);
   const allowedMs = ROUND_TRIPS * Math.max(baseRoundTripMs, SHORTEST_ROUND_TRIP_MS);
   const fitting = Math.round((sample.receivedBytes / Math.max(sample.roundTripMs, 1)) * allowedMs);
-  // Few bytes and a quick answer mean that the sender has little to send.
+  // Only a late answer shrinks the window. Few bytes alone may mean an idle sender.
   const wanted = sample.roundTripMs > allowedMs ? fitting : Math.max(fitting, windows.sessionBytes);
   return {
     sessionBytes: Math.min(Math.max(wanted, SMALLEST_BYTES), limits.tunnelWindowBytes),

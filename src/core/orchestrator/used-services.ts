@@ -1,5 +1,9 @@
-/** Where an instance may connect to, because its service declares it (ADR 0031). */
-
+/**
+ * Which instances an instance may connect with (ADR 0031). An instance in a cluster may consist of
+ * several copies there. A target is an instance or one of its copies.
+ *
+ *  U1. An instance gets a connection only with a service that its own service declares to use.
+ */
 import { levelOf } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
 import { ABOVE, type ServiceTarget } from '../model/connections.ts';
@@ -14,7 +18,7 @@ import type { ViewContext } from './views.ts';
 /** Who uses which service. */
 export interface ServiceUse {
   readonly child: string;
-  /** Missing for a service of the users of a cluster, which has checked it. */
+  /** Missing if the cluster `child` has declared the instance, and so has checked the use. */
   readonly instance?: string | undefined;
   readonly service: string;
 }
@@ -73,7 +77,7 @@ export function targetsOf(
   return copiesOf(context, instance).map((copy) => ({ id: copy, isHere: false, ...silence }));
 }
 
-/** Whether the target is this instance, or one that a cluster runs for it. */
+/** Whether the target is this instance, or one of its copies. */
 export function standsFor(instance: string, target: string): boolean {
   return target === instance || target.startsWith(`${instance}.`);
 }
@@ -102,8 +106,8 @@ function copiesOf({ observations }: ViewContext, instance: InstanceRecord): read
 }
 
 /**
- * What the parent would list at least: its instances of the service in this cluster. So a site that
- * restarts while it is cut off connects them. `assignment`: as in `UsedService`.
+ * The instances of the service that the parent has assigned to this cluster. They replace the
+ * parent's list if the cluster restarts while it is cut off. `assignment`: as in `UsedService`.
  */
 export function assignedTargets(
   state: OrchestratorState,
