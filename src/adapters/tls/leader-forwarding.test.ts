@@ -3,6 +3,7 @@
  * what the client receives.
  */
 import type { RequestListener } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { rawRequest } from '../../../test/rig/raw-request.ts';
 import { FORWARDED_HEADER, LEADER_HEADER } from '../../core/model/leadership.ts';
@@ -188,4 +189,27 @@ it('does not forward the headers of a single connection', async () => {
   expect(JSON.parse(answer.text)).not.toHaveProperty('x-hop');
   expect(answer.headers).toMatchObject({ 'x-end': 'leader' });
   expect(answer.headers).not.toHaveProperty('x-hop');
+});
+
+const HIDDEN_REQUEST = 'POST /v1/replicas/secrets HTTP/1.1\r\nHost: a1\r\n\r\n';
+const HIDDEN_LENGTH = { 'content-length': `${HIDDEN_REQUEST.length}` };
+const MANY_HEADERS = Object.fromEntries(Array.from({ length: 1_100 }, (_, n) => [`x${n}`, '']));
+
+it.each([
+  ['GET', 'in chunks', { 'transfer-encoding': 'chunked' }],
+  ['DELETE', 'in chunks', { 'transfer-encoding': 'chunked' }],
+  [
+    'GET',
+    'whose length is named in `connection`',
+    { connection: 'content-length', ...HIDDEN_LENGTH },
+  ],
+  ['GET', 'after 1,100 headers', { ...MANY_HEADERS, ...HIDDEN_LENGTH }],
+])('forwards %s with a body %s as one marked request', async (method, _how, headers) => {
+  const leader = await open('a1', async (request, response) => {
+    const body = await text(request);
+    response.end(JSON.stringify({ body, by: request.headers[FORWARDED_HEADER] }));
+  });
+  const follower = await openFollower('b2', () => leader);
+  const answer = await ask(follower, '/v1/status', { method, headers, body: HIDDEN_REQUEST });
+  expect(JSON.parse(answer.text)).toEqual({ body: HIDDEN_REQUEST, by: 'b2' });
 });

@@ -2,6 +2,9 @@
  * Forwards requests to the leader, and its answers back, including streams. The leader checks the
  * user's token. The number of hops is limited, so a request never runs in a circle. A learner's
  * voter may have to forward once more.
+ *
+ * The connection to the leader shows the certificate of this replica, and any stranger can send a
+ * request over it. So each request on it has to arrive with `FORWARDED_HEADER`.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Agent, request as httpsRequest } from 'node:https';
@@ -72,6 +75,7 @@ export class LeaderForwarding {
         agent: this.#agentTo(leader.id, dialUrl),
         headers: {
           ...passedOn(request.headers),
+          ...framingOf(request),
           ...upgradeHeaders(request),
           [FORWARDED_HEADER]: [...hops, this.#self].join(','),
         },
@@ -121,6 +125,16 @@ export function refuse(response: ServerResponse, code: ErrorCode, leader: string
     ...(leader === null ? {} : { [LEADER_HEADER]: leader }),
   });
   response.end(JSON.stringify({ error: { code, message, hint, details: [] } }));
+}
+
+/**
+ * Without one of these headers, Node sends the body of a GET or a DELETE as it is, and the leader
+ * takes it for the next request (RFC 9112, section 11.2).
+ */
+function framingOf({ headers }: IncomingMessage): IncomingMessage['headers'] {
+  if (headers['transfer-encoding'] !== undefined) return { 'transfer-encoding': 'chunked' };
+  const length = headers['content-length'];
+  return length === undefined ? {} : { 'content-length': length };
 }
 
 function passedOn(headers: IncomingMessage['headers']): IncomingMessage['headers'] {

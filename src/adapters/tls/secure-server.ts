@@ -139,6 +139,9 @@ export class SecureServer {
       },
     );
     this.server.maxConnections = limits.connections;
+    // Node would silently drop the headers after the first 1,000. A client could then hide those
+    // that a follower adds. Their total size is still limited.
+    this.server.maxHeadersCount = 0;
     // Node's own listener, which begins the handshake.
     const begin = this.server.listeners('connection');
     this.server.removeAllListeners('connection');
