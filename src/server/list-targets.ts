@@ -8,6 +8,7 @@ import {
   type ServiceTarget,
   serviceTargetsSchema,
 } from '../core/model/connections.ts';
+import { CodedError } from '../core/model/errors.ts';
 
 /** Asks the other end for the ready instances of a used service. Rejects with a `CodedError`. */
 export async function listTargets(
@@ -17,5 +18,7 @@ export async function listTargets(
 ): Promise<readonly ServiceTarget[]> {
   const use = { ...(instance && { [INSTANCE]: instance }), [SERVICE]: service };
   const { stream } = await tunnel.open(use, limits.serviceStartMs + limits.tunnelOpenMs);
-  return serviceTargetsSchema.parse(parseJson(await text(stream)));
+  const targets = serviceTargetsSchema.safeParse(parseJson(await text(stream).catch(() => '')));
+  if (targets.success) return targets.data;
+  throw new CodedError('unreachable', `the list of the instances of ${service} is incomplete`);
 }

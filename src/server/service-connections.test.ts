@@ -61,3 +61,26 @@ test('instances of one node reach each other while the orchestrator does not ans
   await connections.connect('any', { protocol: 'tcp' });
   expect(connections.views()).toMatchObject([{ target: 'db-1', way: 'node' }]);
 });
+
+test('a connection waits if the orchestrator fails in the middle of its list', async () => {
+  const clock = new VirtualClock();
+  let list = '[{"id":"db-';
+  const connections = withOrchestrator(clock, (request) => request.accept().end(list));
+  const connecting = connections.connect('any', { protocol: 'tcp' });
+  await vi.waitUntil(() => connections.views()[0]?.problem);
+  list = JSON.stringify([{ id: 'db-1', isHere: true }]);
+  clock.advance(1_000);
+  await connecting;
+  expect(connections.views()).toMatchObject([{ target: 'db-1' }]);
+});
+
+test('an instance that ends while it waits for the list opens no session', async () => {
+  const requests: StreamRequest[] = [];
+  const connections = withOrchestrator(new VirtualClock(), (request) => {
+    if (requests.push(request) > 1) request.refuse(new CodedError('not_found'));
+    connections.end();
+    if (requests.length === 1) request.accept().end('[{"id":"db-1","isHere":false}]');
+  });
+  await expect(connections.connect('any', { protocol: 'tcp' })).rejects.toThrow('has ended');
+  expect(requests).toHaveLength(1);
+});

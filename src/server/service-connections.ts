@@ -79,10 +79,9 @@ export class ServiceConnections {
         break;
       } catch (error) {
         const isTransient = error instanceof CodedError && error.code !== 'not_found';
-        if (!isTransient || clock.elapsedMs() >= untilMs) throw error;
+        if (!isTransient || this.#isEnded || clock.elapsedMs() >= untilMs) throw error;
         this.#problem = error.message;
         await sleep(clock, RETRY_MS);
-        if (this.#isEnded) throw error;
       }
     }
     throw new CodedError('unavailable', `${this.#service} has no ready instance`);
@@ -101,6 +100,9 @@ export class ServiceConnections {
     let isListNew = false;
     if (clock.elapsedMs() - this.#listedMs > LIST_AGE_MS) this.#list().catch(() => undefined);
     for (;;) {
+      // Nothing would end a session that opens now.
+      if (this.#isEnded)
+        throw new CodedError('unavailable', `the use of ${this.#service} has ended`);
       const untried = this.#targets.filter(({ id }) => !tried.has(id));
       const [target] = orderTargets(untried, choose, (id) => this.#recordOf(id), {
         nowMs: clock.elapsedMs(),
