@@ -8,6 +8,7 @@ import { KeptTunnel } from '../adapters/streams/kept-tunnel.ts';
 import { Tunnel } from '../adapters/streams/tunnel.ts';
 import type { ChildIdentity } from '../adapters/tls/dial.ts';
 import { secureAsClient } from '../adapters/tls/peer-tls.ts';
+import { limits } from '../core/base/limits.ts';
 import {
   HOST,
   INSTANCE,
@@ -64,6 +65,8 @@ export class TargetSession {
   async open(port: TargetPort): Promise<Duplex> {
     const direct = await this.#openDirectly(port);
     if (direct) return direct;
+    // `#relayed` would open a tunnel again, and nothing would end that.
+    if (this.#isEnded) throw new CodedError('unreachable', 'the session has ended');
     const relayed = await this.#relayed.get();
     const { stream } = await relayed.open(headersOf(port));
     this.#findDirectWay(relayed).catch(() => undefined); // the present way works
@@ -79,6 +82,7 @@ export class TargetSession {
 
   /** Ends present connections, too. */
   close(): void {
+    this.#isEnded = true;
     this.#relayed.close();
     this.#direct?.close();
   }
@@ -113,9 +117,12 @@ export class TargetSession {
     stream.destroy();
     const { hostname, port } = new URL(String(headers[PEER]));
     const socket = await dialTcp(hostname.replace(/^\[|\]$/g, ''), Number(port));
-    const tunnel = new Tunnel(await secureAsClient(socket, identity(), this.#key));
+    // At this site, another program may have that address, and never answer.
+    const cancelTimer = clock.startTimer(limits.handshakeTimeoutMs, () => socket.destroy());
+    const secure = await secureAsClient(socket, identity(), this.#key).finally(cancelTimer);
+    const tunnel = new Tunnel(secure);
     try {
-      // The ticket is valid only as long as the relayed session, but admits this one for good.
+      // The ticket expires with the relayed session, so the direct session shows it at once.
       (await tunnel.open({ [TICKET]: headers[TICKET], [PEER]: 'wanted' })).stream.destroy();
     } catch (error) {
       tunnel.close();
