@@ -1,17 +1,15 @@
-import { CodedError } from '../core/model/errors.ts';
-
 /** Reads exact numbers of bytes from chunks of any size. */
 export class ChunkReader {
   readonly #chunks: AsyncIterator<Uint8Array>;
-  readonly #what: string;
+  readonly #incomplete: () => Error;
   #rest: Uint8Array = new Uint8Array();
   /** The number of bytes that were read. */
   position = 0;
 
-  /** `what`: names the contents in an error. */
-  constructor(source: AsyncIterable<Uint8Array>, what: string) {
+  /** `incomplete`: makes the error for a source that ends too early. */
+  constructor(source: AsyncIterable<Uint8Array>, incomplete: () => Error) {
     this.#chunks = source[Symbol.asyncIterator]();
-    this.#what = what;
+    this.#incomplete = incomplete;
   }
 
   async hasMore(): Promise<boolean> {
@@ -39,8 +37,7 @@ export class ChunkReader {
 
   async *pieces(bytes: number): AsyncGenerator<Uint8Array> {
     for (let left = bytes; left > 0; ) {
-      if (!(await this.hasMore()))
-        throw new CodedError('runtime_failed', `${this.#what} is incomplete`);
+      if (!(await this.hasMore())) throw this.#incomplete();
       const piece = this.#rest.subarray(0, left);
       this.#rest = this.#rest.subarray(piece.length);
       this.position += piece.length;

@@ -61,7 +61,8 @@ export function parseOrder(header: unknown): DebugOrder {
 
 /** Rejects if the stream fails, or if a frame is too large or incomplete. */
 export async function* readFrames(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
-  const reader = new ChunkReader(stream, 'a frame');
+  const incomplete = () => new CodedError('unreachable', 'the connection to the node broke');
+  const reader = new ChunkReader(stream, incomplete);
   while (await reader.hasMore()) {
     const length = (await reader.take(LENGTH_BYTES)).readUInt32BE();
     if (length > limits.debugFrameBytes) throw new CodedError('too_large', 'a frame');

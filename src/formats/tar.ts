@@ -63,7 +63,8 @@ export function paddingOf(bytes: number): Buffer {
 
 /** Reads the source to its end. Rejects if the archive is damaged or incomplete. */
 export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<TarEntry> {
-  const reader = new ChunkReader(archive, 'the archive');
+  const incomplete = () => new CodedError('runtime_failed', 'the archive is incomplete');
+  const reader = new ChunkReader(archive, incomplete);
   let extended: Partial<TarHeader> = {};
   for (let block = await reader.take(BLOCK); block[0] !== 0; block = await reader.take(BLOCK)) {
     const type = textIn(block, 156, 1);
