@@ -4,7 +4,7 @@
  */
 import { pathToFileURL } from 'node:url';
 import { chooseDataDirectory } from './adapters/file-store/choose-directory.ts';
-import { LAUNCH, takeLaunch } from './adapters/versions/launch.ts';
+import { dataDirectoryFlag, LAUNCH, takeLaunch } from './adapters/versions/launch.ts';
 import { VersionFolders } from './adapters/versions/version-folders.ts';
 import { isNewer } from './core/base/versions.ts';
 
@@ -15,7 +15,7 @@ process.on('SIGUSR1', () => undefined);
 
 const words = process.argv.slice(2);
 const folders = new VersionFolders(
-  await chooseDataDirectory({ option: dataDirectoryFlag(), environment: process.env }),
+  await chooseDataDirectory({ option: dataDirectoryFlag(words), environment: process.env }),
 );
 const { next, previous } = takeLaunch();
 process.env[LAUNCH.installed] = TENDRIL_VERSION;
@@ -27,12 +27,6 @@ await import(
     ? pathToFileURL(folders.programOf(current)).href
     : new URL('tendril.js', import.meta.url).href
 );
-
-/** The launcher does not know the other flags of later versions. */
-function dataDirectoryFlag(): string | undefined {
-  const index = words.findLastIndex((word) => /^--data-dir(=|$)/.test(word));
-  return index === -1 ? undefined : words[index]?.slice('--data-dir='.length) || words[index + 1];
-}
 
 async function tryVersion(version: string): Promise<void> {
   const { runTrial } = await import('./adapters/versions/trial.ts');

@@ -24,3 +24,13 @@ export function takeLaunch(): LaunchVariables {
   for (const variable of Object.values(LAUNCH)) delete process.env[variable];
   return Object.fromEntries(entries);
 }
+
+/**
+ * The launcher does not know the other flags of later versions, so it cannot parse the command
+ * line. Words after `--` belong to another program.
+ */
+export function dataDirectoryFlag(all: readonly string[]): string | undefined {
+  const words = all.includes('--') ? all.slice(0, all.indexOf('--')) : all;
+  const index = words.findLastIndex((word) => /^--data-dir(=|$)/.test(word));
+  return index === -1 ? undefined : words[index]?.slice('--data-dir='.length) || words[index + 1];
+}
