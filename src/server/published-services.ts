@@ -114,6 +114,9 @@ export class PublishedServices implements Subsystem {
     if (known) return known;
     const { NodeConnections } = await import('./node-connections.ts');
     const { dialTunnel } = await import('./dial-tunnel.ts');
+    // Another user may have come first. A second object would keep its tunnel after `stop`.
+    const meanwhile = this.#connections.get(url);
+    if (meanwhile) return meanwhile;
     const connections = new NodeConnections({
       openTunnel: () => dialTunnel(url, identity.replica),
       identity: () => identity.replica,
