@@ -14,21 +14,25 @@ declare const TENDRIL_VERSION: string;
 process.on('SIGUSR1', () => undefined);
 
 const words = process.argv.slice(2);
-const folders = new VersionFolders(
-  await chooseDataDirectory({ option: dataDirectoryFlag(words), environment: process.env }),
+const folders = await chooseDataDirectory({
+  option: dataDirectoryFlag(words),
+  environment: process.env,
+}).then(
+  (directory) => new VersionFolders(directory),
+  () => null, // a user without a home can still run commands
 );
 const { next, previous } = takeLaunch();
 process.env[LAUNCH.installed] = TENDRIL_VERSION;
-if (next !== undefined) await tryVersion(next);
+if (folders && next !== undefined) await tryVersion(folders, next);
 
-const current = folders.current();
+const current = folders?.current();
 await import(
-  current !== null && isNewer(current, TENDRIL_VERSION)
+  folders && current && isNewer(current, TENDRIL_VERSION)
     ? pathToFileURL(folders.programOf(current)).href
     : new URL('tendril.js', import.meta.url).href
 );
 
-async function tryVersion(version: string): Promise<void> {
+async function tryVersion(folders: VersionFolders, version: string): Promise<void> {
   const { runTrial } = await import('./adapters/versions/trial.ts');
   const { upgradeLimits } = await import('./core/base/upgrade-limits.ts');
   const stopped = new AbortController();

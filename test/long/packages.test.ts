@@ -83,6 +83,8 @@ test('the .deb runs in a bare Debian, and no change of it touches an instance', 
   expect(await shell('command -v node || true')).toBe('');
   await shell('dpkg --install /tendril.deb');
   expect(await unitState()).toBe('inactive');
+  const withoutHome = 'env -u HOME setpriv --reuid 4242 --regid 4242 --clear-groups';
+  expect(await shell(`${withoutHome} tendril version`)).toMatch(/^tendril \d/);
   expect(await shell('stat -c %a /var/lib/tendril')).toBe('700');
   await shell('systemctl enable --now tendril');
   await until('it answers', () => shell('tendril apply -f /web.yaml --wait'), LIMIT_MS);
