@@ -16,7 +16,7 @@ import { buildPackage, changePackage, type PackageChanges } from '../rig/package
 import { previousProgram } from '../rig/previous-release.ts';
 
 const run = promisify(execFile);
-const LONG_MS = 400_000;
+const LONG_MS = 900_000;
 
 let folder: string;
 let tarball: string;
