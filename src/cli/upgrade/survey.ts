@@ -1,19 +1,25 @@
 /** Finds the nodes that an upgrade can reach. */
+import { isName } from '../../core/base/ids.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { isConnected } from '../../core/model/views.ts';
 import type { OrchestratorTree } from '../../core/upgrade/schedule.ts';
 import type { UpgradeClient } from '../api/upgrade-client.ts';
-import type { ClusterPath } from '../context/cluster-path.ts';
+import { type ClusterPath, isClusterPath } from '../context/cluster-path.ts';
 
 /** Takes the path of a node or a cluster that cannot be reached. */
 export type PassOver = (path: ClusterPath, reason: string) => void;
 
 export async function survey(
-  client: UpgradeClient,
+  client: Pick<UpgradeClient, 'members'>,
   path: ClusterPath,
   passOver: PassOver,
 ): Promise<OrchestratorTree> {
   const { clusters, nodes, replicas } = await client.members(path);
+  // The names become parts of routes. With `../`, a cluster could send the requests of an admin to
+  // any route of its parent. The limit for paths ends an endless chain of clusters.
+  const isValid = [...nodes, ...clusters, ...replicas].every(({ name }) => isName(name));
+  if (!isValid || !clusters.every(({ name }) => isClusterPath([...path, name].join('/'))))
+    throw new CodedError('unreachable', 'it lists a name that is too long or not valid');
   const isOnline = (name: string, isThere: boolean, reason = 'it is offline'): boolean => {
     if (!isThere) passOver([...path, name], reason);
     return isThere;
