@@ -70,3 +70,10 @@ test('a run is described with the result of each part', async () => {
   expect(text).toMatch(/^Task: +uptime\nState: +QUEUED\n/m);
   expect(text.match(/^ +- +QUEUED/gm)).toHaveLength(2);
 });
+
+test('the name and the version of a node cannot control the terminal', async () => {
+  rig.backend.stageChild(childView({ name: 'n7', software: '0.1\u001b[2J\u001b[8m' }));
+  rig.backend.stageChild(childView({ name: 'n8\u001b[2J' }));
+  expect(await ok('describe node n7')).toContain('0.1\u{fffd}[2J\u{fffd}[8m\n');
+  expect(await ok('get nodes -o name')).toContain('n8\u{fffd}[2J\n');
+});

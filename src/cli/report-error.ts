@@ -30,7 +30,7 @@ export function formatError(
   if (error.details.length > DETAILS_SHOWN)
     lines.push(`  ... and ${error.details.length - DETAILS_SHOWN} more`);
   // The hint `See the details` is not needed below the details.
-  if (hint && !pointsToDetails(error)) lines.push(`  ${labels.hintLabel} ${hint}`);
+  if (hint && !pointsToDetails(error)) lines.push(`  ${labels.hintLabel} ${printable(hint)}`);
   return `${lines.join('\n')}\n`;
 }
 

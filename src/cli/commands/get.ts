@@ -195,7 +195,8 @@ async function formatEntries(
   single: boolean,
   { output, headers }: GetFlags,
 ): Promise<string> {
-  if (output === 'name') return entries.map((entry) => `${kind}/${entry.name}\n`).join('');
+  if (output === 'name')
+    return entries.map((entry) => printable(`${kind}/${entry.name}\n`)).join('');
   if (output === 'json')
     return `${JSON.stringify(single ? entries[0]?.view : { items: entries.map((entry) => entry.view) }, null, 2)}\n`;
   if (output === 'yaml') {
@@ -303,7 +304,7 @@ async function formatChange(
   entry: ViewEntry,
   output: OutputFormat,
 ): Promise<string> {
-  if (output === 'name') return `${kind}/${entry.name}\n`;
+  if (output === 'name') return printable(`${kind}/${entry.name}\n`);
   if (output === 'json') return `${JSON.stringify(entry.view)}\n`;
   const { formatYaml } = await import('../output/document.ts');
   return `---\n${formatYaml(entry.document())}`;

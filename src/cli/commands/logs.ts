@@ -15,7 +15,7 @@ import { fateOf } from '../missing.ts';
 import { addExamples, wholeNumber } from '../options.ts';
 import { painter } from '../output/painter.ts';
 import { findPreviousOf, findPreviousOfService } from '../previous-instances.ts';
-import { type Output, type Shell, wantsColour } from '../shell.ts';
+import { type Output, printable, type Shell, wantsColour } from '../shell.ts';
 
 interface LogsFlags {
   readonly follow?: boolean;
@@ -282,7 +282,7 @@ class LogPrinter {
       return true;
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
-      this.#shell.stderr.write(`warning: ${id}: ${error.message}\n`);
+      this.#shell.stderr.write(`warning: ${printable(`${id}: ${error.message}`)}\n`);
       return false;
     }
   }

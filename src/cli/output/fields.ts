@@ -1,4 +1,6 @@
 /** Lines of `Name:    value`, with aligned values. */
+import { printablePainted } from './painter.ts';
+
 export type Field = readonly [name: string, value: string];
 
 export function formatFields(fields: readonly Field[]): string {
@@ -7,7 +9,7 @@ export function formatFields(fields: readonly Field[]): string {
     .map(([name, value]) =>
       `${`${name}:`.padEnd(width)}${value.replace(/\n/g, `\n${' '.repeat(width)}`)}`.trimEnd(),
     )
-    .map((line) => `${line}\n`)
+    .map((line) => `${printablePainted(line)}\n`)
     .join('');
 }
 

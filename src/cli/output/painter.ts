@@ -1,5 +1,9 @@
 /** Colours by meaning. Without colours, each function returns its text unchanged. */
 import pc from 'picocolors';
+import { printable } from '../shell.ts';
+
+/** What a painter writes: bold, dim, four colours, and their ends. */
+const OWN_SEQUENCE = new RegExp(`(${String.fromCharCode(0x1b)}\\[(?:1|2|22|3[12369])m)`);
 
 export interface Painter {
   good(text: string): string;
@@ -24,6 +28,12 @@ export function painter(enabled: boolean): Painter {
     removed: colours.red,
     place: colours.cyan,
   };
+}
+
+/** As `printable`, for a text that may have been painted. */
+export function printablePainted(text: string): string {
+  const parts = text.split(OWN_SEQUENCE);
+  return parts.map((part, at) => (at % 2 === 0 ? printable(part) : part)).join('');
 }
 
 export type Tone = keyof Painter;
