@@ -139,7 +139,10 @@ export class Upgrader {
     if (isNewer(launch.installed, order.version))
       throw new CodedError('conflict', `the newer version ${launch.installed} is installed there`);
     // A native module: if it cannot be loaded, the upgrade has to fail before the node stops.
-    const { replaceProcess } = await import('../adapters/versions/replace-process.ts');
+    const { checkReplaceable, replaceProcess } = await import(
+      '../adapters/versions/replace-process.ts'
+    );
+    await checkReplaceable();
     const { files, platform, version } = await readPackage(await download(order, fetch, progress));
     if (platform !== PLATFORM || version !== order.version)
       throw new CodedError('invalid_package', `it contains ${version} for ${platform}`);

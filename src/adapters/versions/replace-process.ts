@@ -1,11 +1,24 @@
 /** execve(2), which Node 20 does not offer. */
+import { realpath } from 'node:fs/promises';
 import { getSystemErrorName } from 'node:util';
 import koffi from 'koffi';
+import { CodedError } from '../../core/model/errors.ts';
 
 const libc = koffi.load(null);
 const execve = libc.func('int execve(const char *, const char **, const char **)');
 const fcntl = libc.func('int fcntl(int, int, ...)');
 const F_SETFD = 2;
+
+/** A process outlives the files that have started it. Without them, no version could start. */
+export async function checkReplaceable(): Promise<void> {
+  const [, launcher = ''] = process.argv;
+  for (const path of [process.execPath, launcher, '.'])
+    await realpath(path).catch((error: unknown) => {
+      const missing = path === '.' ? 'its working directory' : path;
+      const problem = `the node could not start again: ${missing} is gone. Restart it by hand`;
+      throw new CodedError('conflict', problem, [], error);
+    });
+}
 
 /**
  * Starts this program again with the same arguments. The process keeps its id, so systemd, a
