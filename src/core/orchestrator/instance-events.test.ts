@@ -69,9 +69,9 @@ describe('an instance that is told to stop', () => {
     expect(messagesOf(site, 'web-1', 'stops')).toEqual([expect.stringContaining('by token ann')]);
   });
 
-  test('names no token if the orchestrator takes a failed update back', () => {
-    const site = startSite({ update: { order: 'stop-first' } });
-    const broken = { replicas: 1, command: ['new'], update: { order: 'stop-first' } };
+  test.each([{}, { order: 'stop-first' }])('names a failed update, and no token: %j', (update) => {
+    const site = startSite({ update });
+    const broken = { replicas: 1, command: ['new'], update };
     site.request(web(broken), undefined, 'token ann');
     site.obey(...NODES);
     const node = site.view('web-2').child ?? '';

@@ -13,6 +13,8 @@ import { presentVersion } from './versions.ts';
 /** The clock of a node may be ahead of the clock of its orchestrator by this much. */
 const CLOCK_SKEW_MS = 2_000;
 
+const NOT_NEEDED = 'it is not needed any more';
+
 export function noteStop(
   state: OrchestratorState,
   instance: InstanceRecord,
@@ -48,9 +50,13 @@ function stopCause(
       return (!instance.move && drain) || withActor('it was migrated', instance.move?.actor);
     case 'replaced':
       return `${instance.child} was away`;
-    case 'deleting':
     case 'surplus':
-      return 'it is not needed any more';
+      // The new instance of an update that has failed, or that a later version has overtaken.
+      if (instance.replaces !== null && instance.generation !== service.generation)
+        return withActor(updateCause(service), service.updatedBy);
+      return NOT_NEEDED;
+    case 'deleting':
+      return NOT_NEEDED;
     default:
       return unreachable(leaving);
   }
