@@ -114,3 +114,14 @@ test('logs --since takes a time, and refuses other words', async () => {
   for (const word of ['yesterday', '10', '2026-13-01'])
     expect((await rig.run(`logs web-1 --since ${word}`)).stderr).toContain('Expected a duration');
 });
+
+test('logs SERVICE fails only if it can read no instance', async () => {
+  rig.backend.stageInstance(instanceView());
+  expect(await rig.run('logs web')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('warning: web-1: '),
+  });
+  rig.backend.stageInstance(instanceView({ id: 'web-2' }));
+  writing('web-2').end('two\n');
+  expect(await rig.run('logs web')).toMatchObject({ code: 0, stdout: 'web-2 | two\n' });
+});

@@ -9,6 +9,7 @@ import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { followLogs } from '../api/follow-logs.ts';
 import { withClient } from '../connect.ts';
+import { Exit } from '../exit-codes.ts';
 import { HintedError } from '../hinted-error.ts';
 import { checkPrefix, nameOf } from '../kinds.ts';
 import { fateOf } from '../missing.ts';
@@ -145,7 +146,7 @@ async function followInstance(
   shell.stderr.write(`${(await fateOf(client, id)) ?? `${id} has ended`}.\n`);
 }
 
-/** One instance after the other, so that the lines of each stay together. */
+/** One instance after the other, so that its lines stay together. Fails if none answers. */
 async function showService(
   client: ApiClient,
   shell: Shell,
@@ -154,7 +155,10 @@ async function showService(
 ): Promise<void> {
   const ids = await (selection.previous ? findPreviousOfService : findPlaced)(client, service);
   const copier = new LogPrinter(shell, ids);
-  for (const id of ids) await copier.copy(id, client.logs(id, { ...selection, follow: false }));
+  let hasRead = false;
+  for (const id of ids)
+    if (await copier.copy(id, client.logs(id, { ...selection, follow: false }))) hasRead = true;
+  if (!hasRead) throw new Exit('failed');
 }
 
 async function findPlaced(client: ApiClient, service: string): Promise<readonly string[]> {
