@@ -6,7 +6,7 @@ import { type ApiRig, connectCluster, connection, startApi } from '../api/testin
 import { ADMIN, VIEWER } from '../api/testing/memory-backend.ts';
 import { saveContext } from './context/config-file.ts';
 import { CliRig } from './testing/cli-rig.ts';
-import { childView, serviceView } from './testing/views.ts';
+import { childView, instanceView, serviceView } from './testing/views.ts';
 
 let rig: CliRig;
 let eu: ApiRig;
@@ -96,6 +96,17 @@ describe('get --all-clusters', () => {
     expect(stderr).not.toContain('warning');
     expect(firstColumns(stdout)).toHaveLength(71);
   });
+});
+
+it('describes a node with the instances of each level, and the events of its cluster', async () => {
+  munich.backend.putChild('n1', 'node');
+  rig.backend.stageInstance(instanceView({ child: 'eu', node: 'eu/munich/n1' }));
+  munich.backend.putInstance('web-1.1.1', 'parent:web-1.1');
+  munich.backend.putInstance('pos-2', 'pos');
+  munich.backend.putEvent('connected', 'node/n1');
+  const { stdout } = await rig.run('describe node eu/munich/n1');
+  expect(stdout.match(/\S+(?= +RUNNING +eu.munich.n1)/g)).toEqual(['web-1', 'eu/munich/pos-2']);
+  expect(stdout).toMatch(/node.eu.munich.n1 +connected/);
 });
 
 describe('context add', () => {

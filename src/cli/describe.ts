@@ -6,6 +6,7 @@ import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { Summary } from '../core/model/summary.ts';
 import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/views.ts';
 import type { ApiClient } from './api/api-client.ts';
+import { readAlongPath } from './child-path.ts';
 import { connectionTable, openPortTable } from './connection-table.ts';
 import { formatUsage } from './node-usage.ts';
 import { formatAge, formatTime } from './output/age.ts';
@@ -173,26 +174,21 @@ export async function describeChild(
   name: string,
   context: CellContext,
 ): Promise<string> {
-  const [child, events, instances, usage] = await Promise.all([
+  const [child, usage] = await Promise.all([
     client.child(kind, name),
-    client.events(),
-    client.instances(),
     kind === 'node' ? usageOf(client, name) : null,
   ]);
+  const { events, instances: here } = await readAlongPath(client, kind, name);
   const { nowMs } = context;
   const { summary } = child;
   const heard =
     child.lastHeardMs === null
-      ? 'never since the start of the orchestrator'
-      : `${formatAge(nowMs - child.lastHeardMs)} ago`;
-  const here = instances.filter(
-    (instance) =>
-      instance.child === name || instance.node === name || instance.node.startsWith(`${name}/`),
-  );
+      ? 'no heartbeat since its orchestrator has started'
+      : `last heartbeat ${formatAge(nowMs - child.lastHeardMs)} ago`;
   const fields: Field[] = [
     ['Name', child.name],
     ['Kind', child.kind],
-    ['State', `${state(child.state, context)}, last heartbeat ${heard}`],
+    ['State', `${state(child.state, context)}, ${heard}`],
     ['Version', child.software || 'unknown'],
     ['Joined', timeAndAge(child.registeredAtMs, context)],
   ];

@@ -211,13 +211,13 @@ export class MemoryBackend implements Backend {
     this.#tell({ kind: 'child', name, view });
   }
 
-  putEvent(message: string): void {
+  putEvent(message: string, subject = 'orchestrator'): void {
     const sequence = this.#events.length + 1;
     const view: EventView = {
       sequence,
       atMs: sequence,
       level: 'info',
-      subject: 'orchestrator',
+      subject,
       message,
     };
     this.#events.push(view);
