@@ -65,6 +65,22 @@ describe('--cluster', () => {
     expect((await rig.run(words)).stderr).toContain(`did you mean ${said}`);
   });
 
+  it.each([
+    ['logs pos', 'pos'],
+    ['delete svc pos', 'pos'],
+    ['describe instance pos-2', 'pos-2'],
+    ['logs web-1.2', 'web-1.2'],
+  ])('is suggested after %s', async (words, name) => {
+    munich.backend.putInstance('pos-2', 'pos');
+    munich.backend.putInstance('web-1.2', 'parent:web-1');
+    expect(await rig.run(words)).toMatchObject({
+      code: 3,
+      stderr: expect.stringContaining(
+        `${name} exists in a cluster. Begin the command with: tendril --cluster eu/munich`,
+      ),
+    });
+  });
+
   it('completes the names of the cluster', async () => {
     expect((await rig.run('__complete --cluster eu/munich scale po')).stdout).toBe('pos\n');
   });

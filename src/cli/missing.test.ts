@@ -31,6 +31,8 @@ it.each([
   ['describe instance web-2', 'instance web-2', 'web-2 no longer exists'],
   ['logs ap', 'service ap', 'did you mean api?'],
   ['delete svc api-10', 'service api-10', 'did you mean parent:api-10?'],
+  ['logs fixed', 'service fixed', 'did you mean parent:fixed-8?'],
+  ['describe cluster shop-12', 'cluster shop-12', 'shop-12 is a node'],
   ['scale wbe 3', 'service wbe', 'did you mean web?'],
   [
     'get inst web',

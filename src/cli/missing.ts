@@ -11,6 +11,9 @@ import { inCluster } from './api/in-cluster.ts';
 import { HintedError } from './hinted-error.ts';
 import { KINDS, pluralOf } from './kinds.ts';
 
+/** A cluster that does not answer delays the error by this time. */
+const SEARCH_TIMEOUT_MS = 1_500;
+
 /** Returns the error with an explanation, or unchanged if there is none. */
 export async function explainMissing(client: ApiClient, error: unknown): Promise<unknown> {
   if (!(error instanceof CodedError) || error.code !== 'not_found' || error.details.length > 0)
@@ -33,7 +36,7 @@ export async function explainMissing(client: ApiClient, error: unknown): Promise
 }
 
 async function explanation(client: ApiClient, kind: string, name: string): Promise<string | null> {
-  if (kind === 'node' || kind === 'cluster') return meant(await childPaths(client, kind), name);
+  if (kind === 'node' || kind === 'cluster') return explainChild(client, kind, name);
   if (kind !== 'service' && kind !== 'instance') {
     const { viewSource } = await import('./view-source.ts');
     const entries = await viewSource(kind).load(client, [], undefined, []);
@@ -47,23 +50,48 @@ async function explanation(client: ApiClient, kind: string, name: string): Promi
     return `${name} is a service. List its instances: ${client.transport.program} get instances --service ${name}`;
   const gone = await fateOf(client, name);
   if (gone !== null) return gone;
-  const ofParent = `parent:${name}`;
-  if (kind === 'service' && services.includes(ofParent)) return `did you mean ${ofParent}?`;
+  // A cluster has one service for each instance of its parent: `parent:web-1` for `web`.
+  const ofParent = services.find((one) =>
+    [one, one.replace(/-[\d.]+$/, '')].includes(`parent:${name}`),
+  );
+  if (kind === 'service' && ofParent) return `did you mean ${ofParent}?`;
+  const below = await findInClusters(client, name);
+  if (below !== null) return below;
   return meant(
     kind === 'service' ? services : (await client.instances()).map(({ id }) => id),
     name,
   );
 }
 
-/** The nodes and clusters at any depth, those of `kind` first. */
-async function childPaths(client: ApiClient, kind: 'node' | 'cluster'): Promise<string[]> {
+/** Leads to the first cluster that has a service or an instance with this name. */
+async function findInClusters(client: ApiClient, name: string): Promise<string | null> {
+  const { askAllClusters } = await import('./all-clusters.ts');
+  const search = async (at: ApiClient) => {
+    const [services, instances] = await Promise.all([at.services(), at.instances()]);
+    const names = [...services.map((one) => one.name), ...instances.map(({ id }) => id)];
+    return names.includes(name) ? [at.transport.program] : [];
+  };
+  const { answers } = await askAllClusters(client, search, SEARCH_TIMEOUT_MS);
+  const programs = answers.flatMap(({ answer, cluster }) => (cluster === '' ? [] : answer));
+  if (programs.length === 0) return null;
+  const where = programs.length === 1 ? 'a cluster' : `${programs.length} clusters`;
+  return `${name} exists in ${where}. Begin the command with: ${programs[0]}`;
+}
+
+/** Looks at the nodes and clusters at any depth, those of `kind` first. */
+async function explainChild(
+  client: ApiClient,
+  kind: 'node' | 'cluster',
+  name: string,
+): Promise<string | null> {
   const [{ items }, children] = await Promise.all([client.nodes(), client.clusters()]);
-  const nodes = items.map(({ name }) => name);
+  const nodes = items.map((node) => node.name);
   const clusters = [
-    ...children.map(({ name }) => name),
+    ...children.map((child) => child.name),
     ...nodes.flatMap((path) => /^(.+)\//.exec(path)?.[1] ?? []),
   ];
-  return kind === 'node' ? [...nodes, ...clusters] : [...clusters, ...nodes];
+  if (kind === 'node') return meant([...nodes, ...clusters], name);
+  return nodes.includes(name) ? `${name} is a node` : meant([...clusters, ...nodes], name);
 }
 
 /** A path also matches by its last part: users often omit the cluster. */

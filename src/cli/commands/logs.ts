@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseDurationMs } from '../../core/base/duration.ts';
+import { isName } from '../../core/base/ids.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { InstanceState } from '../../core/model/instance-state.ts';
 import type { LogOptions } from '../../core/model/log-options.ts';
@@ -11,7 +12,7 @@ import { followLogs } from '../api/follow-logs.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { HintedError } from '../hinted-error.ts';
-import { checkPrefix, nameOf } from '../kinds.ts';
+import { checkPrefix, isOfParent, nameOf } from '../kinds.ts';
 import { fateOf } from '../missing.ts';
 import { addExamples, wholeNumber } from '../options.ts';
 import { painter } from '../output/painter.ts';
@@ -95,10 +96,12 @@ async function findInstance(client: ApiClient, written: string): Promise<string 
     return (await client.instance(id)).id;
   } catch (error) {
     if (!isMissing(error)) throw error;
-    if (id === written && (await isService(client, id))) return null;
+    // The id of an instance in a cluster, such as `web-1.2`, is not a valid name of a service.
+    const mayBeService = id === written && (isName(id) || isOfParent(id));
+    if (mayBeService && (await isService(client, id))) return null;
     // Its node may still have the output of an instance that was removed.
     if ((await fateOf(client, id)) !== null) return id;
-    if (id !== written) throw error;
+    if (!mayBeService) throw error;
     return null;
   }
 }
