@@ -308,6 +308,16 @@ describe('changes', () => {
     expect([code, stderr]).toEqual([0, `warning: web-2 on n2: ${reason}\n`]);
   });
 
+  it('apply --wait warns of a used service that does not exist', async () => {
+    const uses = ['web', 'dbb'].map((service) => ({ service, names: [], choose: 'any' as const }));
+    rig.backend.putService(serviceView({ spec: { ...serviceView().spec, uses } }));
+    for (const id of ['web-1', 'web-2']) rig.backend.stageInstance(instanceView({ id }));
+    expect(await rig.run('apply -f - --wait', { stdin: web })).toMatchObject({
+      code: 0,
+      stderr: 'warning: web uses the service dbb, which does not exist\n',
+    });
+  });
+
   it('apply --wait does not accept instances that end at once', async () => {
     const one = { ...serviceView(), wanted: 1, running: 1 };
     rig.backend.putService({ ...one, phase: 'REQUESTED', running: 0 });

@@ -25,15 +25,27 @@ export async function runningMessage(client: ApiClient, name: string): Promise<s
     : `service/${name} is running`;
 }
 
-/** What nodes say about running instances, for example that they cannot close a port. */
+/**
+ * What nodes say about running instances, for example that they cannot close a port, and the used
+ * services that do not exist.
+ */
 export async function warningsAbout(client: ApiClient, name: string): Promise<string> {
   const instances = await client.instances(name);
   const warned = instances.filter((instance) => isReady(instance) && instance.reason !== '');
   const lines = warned.map(({ id, node, reason }) => `warning: ${id} on ${node}: ${reason}`);
-  return lines
-    .slice(0, SHOWN_MAX)
-    .map((line) => `${printable(line)}\n`)
-    .join('');
+  const unknown = (await unknownUses(client, name)).map(
+    (used) => `warning: ${name} uses the service ${used}, which does not exist`,
+  );
+  return [...lines.slice(0, SHOWN_MAX), ...unknown].map((line) => `${printable(line)}\n`).join('');
+}
+
+/** Only a root knows them. In a cluster, the name may be that of a service above. */
+async function unknownUses(client: ApiClient, name: string): Promise<readonly string[]> {
+  const used = (await client.service(name)).spec.uses.map(({ service }) => service);
+  if (used.length === 0) return [];
+  const known = new Set((await client.services()).map((service) => service.name));
+  const unknown = used.filter((service) => !known.has(service));
+  return unknown.length > 0 && (await client.status()).parent === null ? unknown : [];
 }
 
 /** Throws `timed_out` with the reasons. */
