@@ -22,6 +22,7 @@ it.each([
   ['get svc --sort-by=.name', 'sort_by'],
   ['get svc -o jsonpath={.items}', '-o json with jq'],
   ['delete svc web --wait=false', '--no-wait'],
+  ['exec web ls -l', 'tendril exec [options] <name> -- <command...>'],
   ['delete node n2', 'tendril node remove NAME'],
   ['delete pod/web-1', 'tendril restart SERVICE'],
 ])('%s is answered with: %s', async (words, answer) => {

@@ -169,7 +169,11 @@ function addHints(command: Command): void {
       '\nGlobal options, for example --context and --cluster: tendril --help',
     );
   else if (command.parent) command.helpCommand(false);
-  command.showHelpAfterError(`  hint: ${fullName(command)} --help`);
+  // Without `--`, an option of the other program is taken for an option of tendril.
+  const usage = command.usage().includes(' -- ')
+    ? `  usage: ${fullName(command)} ${command.usage()}\n`
+    : '';
+  command.showHelpAfterError(`${usage}  hint: ${fullName(command)} --help`);
 }
 
 function fullName(command: Command): string {
