@@ -78,7 +78,10 @@ export function formatStatus(
     ['Version', `${status.software}, up ${formatAge(nowMs - status.startedAtMs)}`],
     ...(status.group ? [['Replicas', groupText(status.group, paint)] as const] : []),
     ['Parent', parent === null ? 'none' : `${parent.url}, ${parentState(parent, nowMs, paint)}`],
-    ['Nodes', connected(nodes)],
+    [
+      'Nodes',
+      `${connected(nodes)}${clusters.known > 0 ? ' (not counting those of clusters)' : ''}`,
+    ],
     ['Clusters', connected(clusters)],
     ['Services', String(status.services)],
     ['Instances', `${instances.running}/${instances.wanted} running${waiting}`],

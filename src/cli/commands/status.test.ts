@@ -1,0 +1,13 @@
+import { expect, test } from 'vitest';
+import { MemoryBackend } from '../../api/testing/memory-backend.ts';
+import { painter } from '../output/painter.ts';
+import { formatStatus } from './status.ts';
+
+test('status says that it does not count the nodes of clusters, if there are clusters', () => {
+  const statusWith = (known: number) => {
+    const status = { ...new MemoryBackend().status(), clusters: { known, connected: known } };
+    return formatStatus(status, 'https://root:7443', 0, painter(false));
+  };
+  expect(statusWith(0)).toMatch(/^Nodes: +0$/m);
+  expect(statusWith(1)).toMatch(/^Nodes: +0 \(not counting those of clusters\)$/m);
+});
