@@ -125,3 +125,10 @@ test('logs SERVICE fails only if it can read no instance', async () => {
   writing('web-2').end('two\n');
   expect(await rig.run('logs web')).toMatchObject({ code: 0, stdout: 'web-2 | two\n' });
 });
+
+test('logs takes a service of the parent by the name that get shows', async () => {
+  rig.backend.putService(serviceView({ name: 'parent:db-9' }));
+  rig.backend.stageInstance(instanceView({ id: 'db-9.8', service: 'parent:db-9' }));
+  writing('db-9.8').end('ready\n');
+  expect(await rig.run('logs parent:db-9')).toMatchObject({ code: 0, stdout: 'db-9.8 | ready\n' });
+});

@@ -90,14 +90,14 @@ function parseSince(text: string, nowMs: number): number {
 
 /** null: `written` names a service. */
 async function findInstance(client: ApiClient, written: string): Promise<string | null> {
-  if (nameOf('service', written) !== written) return null;
+  if (nameOf('service', written) !== written || isOfParent(written)) return null;
   const id = nameOf('instance', written);
   try {
     return (await client.instance(id)).id;
   } catch (error) {
     if (!isMissing(error)) throw error;
     // The id of an instance in a cluster, such as `web-1.2`, is not a valid name of a service.
-    const mayBeService = id === written && (isName(id) || isOfParent(id));
+    const mayBeService = id === written && isName(id);
     if (mayBeService && (await isService(client, id))) return null;
     // Its node may still have the output of an instance that was removed.
     if ((await fateOf(client, id)) !== null) return id;
