@@ -55,7 +55,8 @@ class DatagramStream extends Duplex {
 
 /** With a program on this machine. */
 export function dialUdp(port: number): Duplex {
-  const socket = createSocket('udp4');
+  // Otherwise other machines could send datagrams that look like answers of the program.
+  const socket = createSocket('udp4').bind(0, '127.0.0.1');
   const stream = new DatagramStream((datagram) => socket.send(datagram, port, '127.0.0.1'));
   socket.on('message', (datagram) => stream.received(datagram));
   socket.on('error', () => stream.destroy()); // nothing listens there
@@ -71,6 +72,7 @@ export async function listenToDatagrams(
   const socket = createSocket('udp4');
   const clients = new Map<string, DatagramStream>();
   socket.on('message', (datagram, client) => {
+    if (client.port === 0) return; // an answer to this port would throw
     const stream = clients.get(keyOf(client)) ?? open(socket, clients, client, accept);
     stream?.received(datagram);
   });
