@@ -3,7 +3,7 @@ import { duplexPair } from 'node:stream';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { VirtualClock } from '../adapters/memory/clock.ts';
 import { type StreamRequest, serveTunnel, Tunnel } from '../adapters/streams/tunnel.ts';
-import type { ServiceTarget } from '../core/model/connections.ts';
+import { INSTANCE, SERVICE, type ServiceTarget, TARGET } from '../core/model/connections.ts';
 import { ALONE } from '../core/model/leadership.ts';
 import { reportOf, TestOrchestrator, web } from '../core/orchestrator/testing/site.ts';
 import { ChildStreams } from '../drivers/child-streams.ts';
@@ -65,6 +65,12 @@ test('while the parent does not answer, its last answer counts', async () => {
   await vi.waitUntil(() => asked.length === 2);
   clock.advance(1_000);
   expect(await second).toEqual([ABOVE_DB]);
+});
+
+test('U1: a service of the site hides the one of the parent with the same name', async () => {
+  const opening = tunnel.open({ [INSTANCE]: 'shop-2', [SERVICE]: 'queue', [TARGET]: '../queue-7' });
+  await expect(opening).rejects.toMatchObject({ code: 'not_found' });
+  expect(asked).toEqual([]);
 });
 
 test('a replica that stops leading ends the tunnels of children', async () => {

@@ -296,7 +296,10 @@ export class Relay implements Subsystem {
     const { record } = must(state.children.get(use.child), use.child);
     const key = record.kind === 'node' ? record.publicKeyFingerprint : textOf(request.headers[KEY]);
     if (target.startsWith(ABOVE)) {
-      const { assignment } = findUsedService(this.#context(), use);
+      const { assignment, instances } = findUsedService(this.#context(), use);
+      // The name means the service of this site, not one of the parent with the same name (U1).
+      if (instances !== null)
+        throw new CodedError('not_found', `${target} among the instances of ${use.service}`);
       return (await this.#toParent.get()).open({
         ...(assignment && { [INSTANCE]: assignment }),
         ...{ [SERVICE]: use.service, [TARGET]: target.slice(ABOVE.length), [KEY]: key },
