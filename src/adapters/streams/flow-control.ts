@@ -4,6 +4,7 @@
  */
 import type { Http2Session, Http2Stream } from 'node:http2';
 import { Duplex } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { limits } from '../../core/base/limits.ts';
 import {
   FIRST_WINDOWS,
@@ -14,13 +15,18 @@ import {
 /** The largest write. A WebSocket sends each as one message, and messages have a limit. */
 const WRITE_BYTES = 256 * 1024;
 const CHECK_MS = 5_000;
+/** After a write, a session needs at most so many turns of the event loop to read what waits. */
+const READING_TURNS = 3;
 
 export class FlowControl extends Duplex {
   /** Grows as long as the other end sends anything. */
   receivedBytes = 0;
+  /** The connection has ended. Streams that have got all their data can still be read. */
+  isDisconnected = false;
   readonly #connection: Duplex;
   readonly #streams = new Set<Http2Stream>();
   #session: Http2Session | null = null;
+  #writeDone: (() => void) | null = null;
   #windows = FIRST_WINDOWS;
   /** The next ping is due when `receivedBytes` has reached it. */
   #nextSampleBytes = Number.POSITIVE_INFINITY;
@@ -31,10 +37,8 @@ export class FlowControl extends Duplex {
     super({ readableHighWaterMark: 2 * limits.tunnelWindowBytes });
     this.#connection = connection;
     connection.on('data', (bytes: Buffer) => this.#receive(bytes));
-    connection.once('end', () => this.push(null));
-    connection.on('error', () => this.destroy());
-    connection.once('close', () => this.destroy());
-    if (connection.destroyed) process.nextTick(() => this.destroy());
+    for (const event of ['end', 'error', 'close']) connection.on(event, () => this.#disconnect());
+    if (connection.destroyed) this.#disconnect();
   }
 
   /** With empty queues. Null: the first ping has no answer yet. */
@@ -57,7 +61,10 @@ export class FlowControl extends Duplex {
 
   add(stream: Http2Stream): void {
     this.#streams.add(stream);
-    stream.once('close', () => this.#streams.delete(stream));
+    stream.once('close', () => {
+      this.#streams.delete(stream);
+      if (this.isDisconnected && this.#streams.size === 0) void this.#endStreams();
+    });
   }
 
   override _read(): void {
@@ -73,12 +80,36 @@ export class FlowControl extends Duplex {
   }
 
   override _final(done: () => void): void {
-    this.#connection.end(done);
+    if (this.isDisconnected) done();
+    else this.#connection.end(() => done());
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     this.#connection.destroy();
     done(error);
+  }
+
+  /** The session gets no end of its input. Node.js would throw at its next write. */
+  #disconnect(): void {
+    if (this.isDisconnected) return;
+    this.isDisconnected = true;
+    this.#connection.destroy();
+    this.#written();
+    void this.#endStreams();
+  }
+
+  /**
+   * The other end leaves when it has sent its last stream, although a slow reader may not have that
+   * data yet. Node.js would drop it with the session. So the session ends after these streams.
+   */
+  async #endStreams(): Promise<void> {
+    for (let turns = 0; turns < READING_TURNS && !this.destroyed; ) {
+      await nextTurn();
+      turns = this.writableLength > 0 ? 0 : turns + 1;
+    }
+    for (const stream of this.#streams)
+      if (!stream.closed || stream.readableLength === 0) stream.destroy();
+    if (this.#streams.size === 0) this.destroy();
   }
 
   /** Otherwise programs would keep their connections over a dead link for ever. */
@@ -90,18 +121,31 @@ export class FlowControl extends Duplex {
       const isSilent = isDataExpected && this.receivedBytes === lastBytes;
       lastBytes = this.receivedBytes;
       silentMs = isSilent ? silentMs + CHECK_MS : 0;
-      if (silentMs >= limits.tunnelSilenceMs) this.destroy();
+      if (silentMs >= limits.tunnelSilenceMs) this.#disconnect();
       else if (isSilent) this.probe();
     }, CHECK_MS).unref();
     this.once('close', () => clearInterval(timer));
     if (this.destroyed) clearInterval(timer);
   }
 
-  #send(bytes: Buffer, done: (error?: Error | null) => void): void {
+  /** The connection reports its errors as events. */
+  #send(bytes: Buffer, done: () => void): void {
+    if (this.isDisconnected) {
+      done();
+      return;
+    }
+    this.#writeDone = done;
     let rest = bytes;
     for (; rest.length > WRITE_BYTES; rest = rest.subarray(WRITE_BYTES))
       this.#connection.write(rest.subarray(0, WRITE_BYTES));
-    this.#connection.write(rest, done);
+    this.#connection.write(rest, () => this.#written());
+  }
+
+  /** A connection that has ended may never finish its last write. */
+  #written(): void {
+    const done = this.#writeDone;
+    this.#writeDone = null;
+    done?.();
   }
 
   #receive(bytes: Buffer): void {

@@ -54,10 +54,13 @@ export class Tunnel {
     this.#session = connect('http://tunnel', {
       createConnection: () => flow,
       maxSessionMemory,
-      settings,
+      settings: { ...settings, enablePush: false },
     });
     this.#session.once('connect', () => flow.control(this.#session));
     this.#session.on('error', () => this.#session.destroy());
+    // The other end can push a stream until it confirms the settings. An error of that stream would
+    // end the process.
+    this.#session.on('stream', (pushed) => pushed.on('error', () => undefined).destroy());
   }
 
   /** Asks an HTTP server at the other end for a tunnel. Rejects with a `CodedError`. */
@@ -86,7 +89,7 @@ export class Tunnel {
   }
 
   get isClosed(): boolean {
-    return this.#session.closed || this.#session.destroyed;
+    return this.#session.closed || this.#session.destroyed || this.#flow.isDisconnected;
   }
 
   /** Rejects with a `CodedError`, such as that of the other end. */
@@ -117,7 +120,7 @@ export class Tunnel {
           resolve({ stream, headers: answer });
           return;
         }
-        stream.close();
+        stream.resume().close(); // it would stay until its data is read
         reject(new CodedError(codeIn(answer), problemIn(answer)));
       });
       stream.on('error', (error) => reject(new CodedError('unreachable', error.message)));
@@ -210,20 +213,24 @@ export function serveTunnel(
   server.on('stream', (stream: ServerHttp2Stream, headers) => {
     stream.on('error', () => stream.destroy());
     flow.add(stream);
+    // A stream that the client has reset is closed, but stays until its data is read.
+    const isOpen = () => !stream.closed && !stream.destroyed;
     requested({
       headers,
       roundTripMs: () => flow.roundTripMs,
       accept: (answer = {}) => {
-        if (!stream.destroyed) stream.respond({ ':status': 200, ...answer });
+        if (isOpen()) stream.respond({ ':status': 200, ...answer });
+        else stream.destroy();
         return stream;
       },
       refuse: ({ code, message }) => {
-        if (stream.destroyed) return;
-        if (stream.headersSent) {
+        if (!isOpen() || stream.headersSent) {
           stream.destroy();
           return;
         }
-        const problem = encodeURIComponent(withoutTitle(code, message));
+        // It can repeat what the client has sent. Headers that are too large would end the tunnel.
+        const reason = [...withoutTitle(code, message)].slice(0, limits.reasonLength).join('');
+        const problem = encodeURIComponent(reason);
         const answer = { [CODE_HEADER]: code, [PROBLEM_HEADER]: problem };
         stream.respond({ ':status': 503, ...answer }, { endStream: true });
       },
