@@ -11,9 +11,6 @@ import { inCluster } from './api/in-cluster.ts';
 import { HintedError } from './hinted-error.ts';
 import { KINDS, pluralOf } from './kinds.ts';
 
-/** A cluster that does not answer delays the error by this time. */
-const SEARCH_TIMEOUT_MS = 1_500;
-
 /** Returns the error with an explanation, or unchanged if there is none. */
 export async function explainMissing(client: ApiClient, error: unknown): Promise<unknown> {
   if (!(error instanceof CodedError) || error.code !== 'not_found' || error.details.length > 0)
@@ -71,7 +68,7 @@ async function findInClusters(client: ApiClient, name: string): Promise<string |
     const names = [...services.map((one) => one.name), ...instances.map(({ id }) => id)];
     return names.includes(name) ? [at.transport.program] : [];
   };
-  const { answers } = await askAllClusters(client, search, SEARCH_TIMEOUT_MS);
+  const { answers } = await askAllClusters(client, search);
   const programs = answers.flatMap(({ answer, cluster }) => (cluster === '' ? [] : answer));
   if (programs.length === 0) return null;
   const where = programs.length === 1 ? 'a cluster' : `${programs.length} clusters`;
