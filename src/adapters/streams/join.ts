@@ -10,8 +10,8 @@ export function join(one: Duplex, other: Duplex, ended: () => void = () => undef
     if (open === 0) return;
     open = error ? 0 : open - 1;
     if (open > 0) return;
-    one.destroy();
-    other.destroy();
+    // Without an error, both close by themselves. In a tunnel, `destroy` would send a reset.
+    if (error) for (const stream of [one, other]) stream.destroy();
     ended();
   };
   for (const [from, to] of [

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { limits } from '../../core/base/limits.ts';
 import { KEY, SERVICE } from '../../core/model/connections.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { join } from './join.ts';
 import { acceptTunnel, type StreamRequest, serveTunnel, Tunnel } from './tunnel.ts';
 
 const server = createServer();
@@ -98,6 +99,38 @@ test('a write after the other end has left does not end the process', async () =
   await vi.waitUntil(() => near.writableEnded || near.destroyed);
   await expect(client.open({}, 1_000)).rejects.toMatchObject({ code: 'unreachable' });
   expect(await opening).toMatchObject({ code: 'unreachable' });
+});
+
+/** More than the resets at which a server of Node.js ends its session. */
+const MANY = 1_300;
+
+test('many connections that end normally leave their tunnel open', async () => {
+  const [near, far] = await socketPair();
+  serveTunnel(far, (request) => request.accept().end('answer').resume());
+  const client = new Tunnel(near);
+  const exchange = async () => {
+    const [program, accepted] = duplexPair();
+    const { stream } = await client.open({});
+    program.resume().once('end', () => program.end());
+    join(accepted, stream);
+    await once(stream, 'close');
+  };
+  await Promise.all(Array.from({ length: MANY }, exchange));
+  await client.open({});
+  client.close();
+});
+
+test('many connections that are aborted do not end the others', async () => {
+  const [near, far] = await socketPair();
+  serveTunnel(far, (request) => {
+    const stream = request.accept();
+    stream.pipe(stream);
+  });
+  const client = new Tunnel(near);
+  const { stream } = await client.open({});
+  const aborted = await Promise.all(Array.from({ length: MANY }, () => client.open({})));
+  for (const one of aborted) await once(one.stream.destroy(), 'close');
+  expect(await text(stream.end('hello'))).toBe('hello');
 });
 
 /** RFC 9113, section 4.1. */

@@ -30,6 +30,12 @@ const PROBLEM_HEADER = 'tendril-problem';
 /** If a stream has no answer after this time, the link is checked. */
 const PROBE_AFTER_MS = 1_000;
 
+/**
+ * A server of Node.js ends its session with all streams if the client resets more than 1,000 of
+ * them, plus 33 each second (CVE-2023-44487). The client stays below that.
+ */
+const RESETS = { atOnce: 500, perMs: 0.03 };
+
 const settings = { initialWindowSize: FIRST_WINDOWS.streamBytes };
 /** Above this, Node.js would refuse streams. Their own limits are lower. */
 const maxSessionMemory = 4_096; // MB
@@ -46,6 +52,7 @@ export class Tunnel {
   /** Streams without an answer. */
   readonly #opening = new Set<Duplex>();
   #answerTimer: NodeJS.Timeout | null = null;
+  #resets = { count: 0, atMs: 0 };
 
   /** `connection`: the other end has called `serveTunnel` with it. */
   constructor(connection: Duplex) {
@@ -111,7 +118,10 @@ export class Tunnel {
         clearTimeout(probeTimer);
         this.#opening.delete(stream);
       };
-      stream.once('close', stopWaiting);
+      stream.once('close', () => {
+        stopWaiting();
+        if (stream.aborted || !stream.readableEnded) this.#countReset();
+      });
       stream.setTimeout(timeoutMs, () => stream.close(constants.NGHTTP2_CANCEL));
       stream.once('response', (answer) => {
         stopWaiting();
@@ -135,6 +145,14 @@ export class Tunnel {
 
   close(): void {
     this.#session.destroy();
+  }
+
+  /** A server whose session is ending accepts any number of resets. */
+  #countReset(): void {
+    const atMs = performance.now();
+    const before = this.#resets.count - (atMs - this.#resets.atMs) * RESETS.perMs;
+    this.#resets = { count: Math.max(before, 0) + 1, atMs };
+    if (this.#resets.count > RESETS.atOnce) this.end();
   }
 
   /**
