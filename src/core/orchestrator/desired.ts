@@ -24,7 +24,7 @@ export function assignmentFor(
   { canReplace, cluster }: Pick<DesiredContext, 'canReplace' | 'cluster'>,
 ): Assignment {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
-  const { toCluster, toNode } = sentSpecsOf(state.specOf(instance), cluster);
+  const { toCluster, toNode } = sentSpecsOf(state.specOf(instance), cluster, state.name);
   const isCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
   const spec = isCluster ? toCluster : toNode;
   const old = state.instances.get(instance.replaces ?? '');
@@ -190,6 +190,14 @@ function stepsAfter(
   return steps.length > 1 ? steps.sort((a, b) => a.version - b.version) : steps;
 }
 
+/** All clusters below this orchestrator are inside of it, but they do not know its name. */
+function withoutOwnName(spec: ServiceSpec, name: string): ServiceSpec {
+  const placement = { ...spec.placement };
+  if (placement.cluster === name) delete placement.cluster;
+  if (placement.location?.toLowerCase() === name) delete placement.location;
+  return { ...spec, placement };
+}
+
 interface SentSpecs {
   readonly toNode: ServiceSpec;
   readonly toCluster: ServiceSpec;
@@ -198,12 +206,12 @@ interface SentSpecs {
 const sentSpecs = new WeakMap<ServiceSpec, SentSpecs>();
 
 /** What children get. It is the same object for all instances of a service. */
-function sentSpecsOf(spec: ServiceSpec, cluster: PlaceValues): SentSpecs {
+function sentSpecsOf(spec: ServiceSpec, cluster: PlaceValues, name: string): SentSpecs {
   const known = sentSpecs.get(spec);
   if (known) return known;
   const sent = {
     toNode: { ...withClusterValues(spec, cluster), replicas: 1 },
-    toCluster: specOfAssignment(spec),
+    toCluster: specOfAssignment(withoutOwnName(spec, name)),
   };
   sentSpecs.set(spec, sent);
   return sent;

@@ -14,3 +14,13 @@ test('a cluster that claims to have a node gets nothing that is meant for the no
   site.pass(10_000, 'liar');
   expect(site.on('liar')).toEqual(['web-1']);
 });
+
+test.each([{ cluster: 'eu' }, { location: 'EU' }])('a cluster inside eu meets %j', (placement) => {
+  const eu = new TestOrchestrator({ name: 'eu' });
+  eu.cluster('munich', ['n1']);
+  eu.request(web({ replicas: 1, placement }));
+  const munich = new TestOrchestrator({ name: 'munich' });
+  munich.node('n1');
+  munich.fromParent(...(eu.told.get('munich')?.values() ?? []));
+  expect(munich.on('n1')).toEqual(['web-1.1']);
+});
