@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { VirtualClock } from '../adapters/memory/clock.ts';
 import { KeptTunnel } from '../adapters/streams/kept-tunnel.ts';
 import { type StreamRequest, serveTunnel, Tunnel } from '../adapters/streams/tunnel.ts';
+import { TARGET } from '../core/model/connections.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { ServiceConnections } from './service-connections.ts';
 
@@ -83,4 +84,26 @@ test('an instance that ends while it waits for the list opens no session', async
   });
   await expect(connections.connect('any', { protocol: 'tcp' })).rejects.toThrow('has ended');
   expect(requests).toHaveLength(1);
+});
+
+test('a session that takes long to open serves the next attempt', async () => {
+  const clock = new VirtualClock();
+  let sessions = 0;
+  const connections = withOrchestrator(clock, (request) => {
+    if (request.headers[TARGET] !== undefined) sessions += 1;
+    else request.accept().end(JSON.stringify([{ id: 'db-1', isHere: false }]));
+  });
+  let isOver = false;
+  const connecting = connections.connect('any', { protocol: 'tcp' }).finally(() => {
+    isOver = true;
+  });
+  const failing = expect(connecting).rejects.toThrow('no answer');
+  await vi.waitUntil(() => sessions === 1);
+  const passTime = () => {
+    clock.advance(1_000);
+    return isOver;
+  };
+  await vi.waitUntil(passTime, { timeout: 20_000 });
+  await failing;
+  expect(sessions).toBe(1);
 });

@@ -155,16 +155,16 @@ export class ServiceConnections {
     const { clock, connectLocally } = this.#components;
     const startedMs = clock.elapsedMs();
     const session = isHere ? undefined : this.#sessionWith(id);
+    const opening = session ? session.open(port) : connectLocally(id, port);
+    // A timeout keeps the session: on a long way, it is open for the next attempt.
+    opening.catch(() => this.#endSession(id, session));
     try {
-      const opening = session ? session.open(port) : connectLocally(id, port);
       const stream = await this.#inTime(opening);
       this.#records.set(id, { ...NEW_TARGET, delayMs: clock.elapsedMs() - startedMs });
       this.#count(id, 1);
       stream.once('close', () => this.#count(id, -1));
       return stream;
     } catch (error) {
-      // Perhaps only the session is broken. Another connection may have replaced it already.
-      if (this.#sessions.get(id) === session) this.#forget(id);
       const avoidedUntilMs = clock.elapsedMs() + AVOIDED_MS;
       this.#records.set(id, { ...NEW_TARGET, avoidedUntilMs });
       throw error;
@@ -201,6 +201,12 @@ export class ServiceConnections {
 
   #recordOf(id: string): TargetRecord {
     return this.#records.get(id) ?? NEW_TARGET;
+  }
+
+  /** Perhaps only the session is broken. Another connection may have replaced it already. */
+  #endSession(target: string, session: TargetSession | undefined): void {
+    if (this.#sessions.get(target) === session) this.#sessions.delete(target);
+    session?.end();
   }
 
   /** Present connections with the target go on. */

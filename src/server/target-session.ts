@@ -100,27 +100,30 @@ export class TargetSession {
   }
 
   async #openRelayed({ instance, service, target }: TargetUse): Promise<Tunnel> {
-    const { identity, tunnel } = this.#components;
+    const { tunnel } = this.#components;
     const use = { [INSTANCE]: instance, [SERVICE]: service, [TARGET]: target };
     const { headers, stream } = await (await tunnel.get()).open(use);
     this.#key = String(headers[KEY]);
-    return new Tunnel(await secureAsClient(stream, identity(), this.#key));
+    return this.#secure(stream);
+  }
+
+  /** The other end may never answer, for example another program at the address of the node. */
+  async #secure(connection: Duplex): Promise<Tunnel> {
+    const { clock, identity } = this.#components;
+    const cancelTimer = clock.startTimer(limits.handshakeTimeoutMs, () => connection.destroy());
+    return new Tunnel(await secureAsClient(connection, identity(), this.#key).finally(cancelTimer));
   }
 
   /** The other node says where it accepts this one. Rejects if it does not. */
   async #findDirectWay(relayed: Tunnel): Promise<void> {
-    const { clock, identity } = this.#components;
-    const nowMs = clock.elapsedMs();
+    const nowMs = this.#components.clock.elapsedMs();
     if (nowMs - this.#directTriedMs < DIRECT_RETRY_MS) return;
     this.#directTriedMs = nowMs;
     const { headers, stream } = await relayed.open({ [PEER]: 'wanted' });
     stream.destroy();
     const { hostname, port } = new URL(String(headers[PEER]));
     const socket = await dialTcp(hostname.replace(/^\[|\]$/g, ''), Number(port));
-    // At this site, another program may have that address, and never answer.
-    const cancelTimer = clock.startTimer(limits.handshakeTimeoutMs, () => socket.destroy());
-    const secure = await secureAsClient(socket, identity(), this.#key).finally(cancelTimer);
-    const tunnel = new Tunnel(secure);
+    const tunnel = await this.#secure(socket);
     try {
       // The ticket expires with the relayed session, so the direct session shows it at once.
       (await tunnel.open({ [TICKET]: headers[TICKET], [PEER]: 'wanted' })).stream.destroy();
