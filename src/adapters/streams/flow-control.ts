@@ -118,11 +118,15 @@ export class FlowControl extends Duplex {
     const timer = setInterval(() => {
       // An idle tunnel may be silent, unless it has to answer a probe or the end of its session.
       const isDataExpected = this.#streams.size > 0 || silentMs > 0 || this.#session?.closed;
-      const isSilent = isDataExpected && this.receivedBytes === lastBytes;
+      const newBytes = this.receivedBytes - lastBytes;
+      const isSilent = isDataExpected && newBytes === 0;
       lastBytes = this.receivedBytes;
       silentMs = isSilent ? silentMs + CHECK_MS : 0;
       if (silentMs >= limits.tunnelSilenceMs) this.#disconnect();
       else if (isSilent) this.probe();
+      const isIdle = this.#streams.size > 0 && newBytes < this.#windows.sessionBytes / 4;
+      if (isIdle && this.#session && Number.isFinite(this.#nextSampleBytes))
+        this.#sample(this.#session);
     }, CHECK_MS).unref();
     this.once('close', () => clearInterval(timer));
     if (this.destroyed) clearInterval(timer);

@@ -53,3 +53,8 @@ test('streams have small windows until most of the unread data is read', () => {
   });
   expect(sizes).toEqual([limits.tunnelWindowBytes, 65_535, 65_535, limits.tunnelWindowBytes]);
 });
+
+test('after a pause, a transfer fills a link whose round trip has grown', () => {
+  const { windows } = transfer(FIRST_WINDOWS, { megabits: 20, roundTripMs: 20 }, 1);
+  expect(transfer(windows, { megabits: 20, roundTripMs: 600 }, 1).use).toBeCloseTo(1);
+});

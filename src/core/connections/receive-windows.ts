@@ -15,7 +15,7 @@ export interface ReceiveWindows {
   readonly sessionBytes: number;
   /** Data on its way or unread, for each stream. */
   readonly streamBytes: number;
-  /** The round trip with empty queues: the shortest one so far. */
+  /** The round trip with empty queues: the shortest one since the tunnel was last idle. */
   readonly baseRoundTripMs: number;
 }
 
@@ -29,6 +29,7 @@ export interface WindowSample {
 
 /** The initial size in HTTP/2 (RFC 9113, section 6.9.2). */
 const SMALLEST_BYTES = 65_535;
+const IDLE_BYTES = 1_024;
 /** Below this, the programs at both ends cause the delay, not the link. */
 const SHORTEST_ROUND_TRIP_MS = 20;
 /**
@@ -44,7 +45,12 @@ export const FIRST_WINDOWS: ReceiveWindows = {
 };
 
 export function resizeWindows(windows: ReceiveWindows, sample: WindowSample): ReceiveWindows {
-  const baseRoundTripMs = Math.min(windows.baseRoundTripMs, sample.roundTripMs);
+  // A ping without data beside it has found empty queues. It shows if the way has become longer.
+  const isIdle = sample.receivedBytes < IDLE_BYTES;
+  const baseRoundTripMs = Math.min(
+    isIdle ? Number.POSITIVE_INFINITY : windows.baseRoundTripMs,
+    sample.roundTripMs,
+  );
   const allowedMs = ROUND_TRIPS * Math.max(baseRoundTripMs, SHORTEST_ROUND_TRIP_MS);
   const fitting = Math.round((sample.receivedBytes / Math.max(sample.roundTripMs, 1)) * allowedMs);
   // Only a late answer shrinks the window. Few bytes alone may mean an idle sender.
