@@ -1,8 +1,10 @@
 import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { duplexPair } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { join } from './join.ts';
+import { serveTunnel, Tunnel } from './tunnel.ts';
 
 function joined() {
   const [client, near] = duplexPair();
@@ -34,4 +36,29 @@ test('a stream that has failed before ends the other one', async () => {
   await once(near.destroy(), 'close');
   join(near, far);
   await once(far, 'close');
+});
+
+/** Both ends of a TCP connection. */
+async function socketPair(): Promise<readonly [Socket, Socket]> {
+  const server = createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const near = connect({ port, host: '127.0.0.1', allowHalfOpen: true });
+  const [[far]] = await Promise.all([once(server, 'connection'), once(near, 'connect')]);
+  server.close();
+  return [near, far];
+}
+
+test.each(['server', 'link'])('a client gets a reset if the %s breaks', async (broken) => {
+  const [[client, ofClient], [toServer, server]] = [await socketPair(), await socketPair()];
+  const [near, far] = duplexPair();
+  serveTunnel(far, (request) => join(request.accept(), toServer));
+  const tunnel = new Tunnel(near);
+  join(ofClient, (await tunnel.open({})).stream);
+  server.on('error', () => undefined).write('half of an answer');
+  await once(client, 'data');
+  if (broken === 'server') server.resetAndDestroy();
+  else for (const end of [near, far]) end.destroy();
+  await expect(text(client)).rejects.toMatchObject({ code: 'ECONNRESET' });
+  tunnel.close();
 });

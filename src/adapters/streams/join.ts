@@ -1,3 +1,4 @@
+import { Socket } from 'node:net';
 import { type Duplex, finished } from 'node:stream';
 
 /** A stream of Node.js waits after 16 KiB. Then each frame of a tunnel would be written alone. */
@@ -11,7 +12,7 @@ export function join(one: Duplex, other: Duplex, ended: () => void = () => undef
     open = error ? 0 : open - 1;
     if (open > 0) return;
     // Without an error, both close by themselves. In a tunnel, `destroy` would send a reset.
-    if (error) for (const stream of [one, other]) stream.destroy();
+    if (error) for (const stream of [one, other]) abort(stream, error);
     ended();
   };
   for (const [from, to] of [
@@ -23,8 +24,23 @@ export function join(one: Duplex, other: Duplex, ended: () => void = () => undef
       if (!to.write(bytes) && to.writableLength > WAITING_BYTES) from.pause();
     });
     to.on('drain', () => from.resume());
-    if (from.readableEnded) to.end();
-    else from.once('end', () => to.end());
+    // A stream of a tunnel also ends when its tunnel breaks.
+    const end = () => (isReset(from) ? finish(new Error('reset')) : to.end());
+    if (from.readableEnded) end();
+    else from.once('end', end);
     from.resume();
   }
+}
+
+function isReset(stream: Duplex): boolean {
+  return 'rstCode' in stream && Boolean(stream.rstCode);
+}
+
+/** The program at the other end has to learn that its data may be incomplete. */
+function abort(stream: Duplex, error: Error): void {
+  const isTcp =
+    stream instanceof Socket && !('encrypted' in stream) && stream.remotePort !== undefined;
+  // Node.js cannot reset a socket that it is shutting down.
+  if (isTcp && stream.writable) stream.resetAndDestroy();
+  else stream.destroy('rstCode' in stream ? error : undefined);
 }
