@@ -88,7 +88,7 @@ async function measure(
 ): Promise<readonly (readonly number[])[]> {
   const other = await startOther?.();
   try {
-    await startClient(deployment, kind, node, RUNS, other?.port);
+    await startClient(deployment, kind, node, kind === 'first' ? 101 : RUNS, other?.port);
     const lines = await deployment.until(
       `${kind} is measured`,
       async () => {
@@ -149,12 +149,12 @@ async function measureMemory(deployment: Deployment): Promise<number> {
   return grownMb;
 }
 
-/** Each sample is the slowest connection after an instance was killed. */
+/** Each sample is the longest time between two answers after an instance was killed. */
 async function measureKills(deployment: Deployment): Promise<readonly number[]> {
   await deployment.remove('root', 'db');
   await startServer(deployment, { node: 'garching-1', replicas: 2 });
-  await startClient(deployment, 'first', 'garching-2', 1_000_000);
-  const count = async () => valuesOf(await linesOf(deployment, 'first'), 0).length;
+  await startClient(deployment, 'answered', 'garching-2', 1_000_000);
+  const count = async () => valuesOf(await linesOf(deployment, 'answered'), 0).length;
   await deployment.until('the client runs', async () => (await count()) > 100, 20_000);
   const slowest: number[] = [];
   while (slowest.length < KILLS) {
@@ -163,10 +163,10 @@ async function measureKills(deployment: Deployment): Promise<readonly number[]> 
     signalProcess(must(servers[0], 'an instance').pid, 'SIGKILL');
     const grown = async () => (await count()) > before + 200;
     await deployment.until('200 connections were opened', grown, 20_000);
-    slowest.push(Math.max(...valuesOf(await linesOf(deployment, 'first'), 0).slice(before)));
+    slowest.push(Math.max(...valuesOf(await linesOf(deployment, 'answered'), 0).slice(before)));
     await deployment.running('root', 'db', 2);
   }
-  await deployment.remove('root', 'first');
+  await deployment.remove('root', 'answered');
   return slowest;
 }
 

@@ -54,10 +54,16 @@ const kinds = {
     const since = performance.now();
     const socket = open(address);
     socket.write('x');
+    socket.once('end', () => socket.destroy(new Error('no answer')));
     await once(socket, 'data');
     const took = performance.now() - since;
     socket.destroy();
     return took;
+  },
+  async answered(address) {
+    const since = performance.now();
+    while (await kinds.first(address).then(() => false, () => true));
+    return performance.now() - since;
   },
   async beside(address) {
     const transfer = open(address);
