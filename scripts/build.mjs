@@ -101,7 +101,8 @@ async function bundle({ name, entry, more }, version) {
     minifySyntax: true,
     minifyWhitespace: true,
     legalComments: 'none',
-    charset: 'utf8',
+    // With one other character, V8 would keep the whole source in two bytes for each.
+    charset: 'ascii',
     external,
     alias: standIns,
     plugins: [withoutLocales],

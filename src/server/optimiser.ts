@@ -1,10 +1,12 @@
+/** Takes back the flags of V8 with which `bin/tendril` saves memory on an idle worker (ADR 0009). */
 import { setFlagsFromString } from 'node:v8';
 
-/**
- * Turns V8's optimising compiler on again. `bin/tendril` starts every node without it, because it
- * costs an idle worker 4 MB of memory and gains nothing there (ADR 0009). An orchestrator needs the
- * speed, and so does a worker that passes connections on.
- */
+/** For an orchestrator, and for a worker that passes connections on. The compilers take 5 MB. */
 export function allowOptimiser(): void {
-  setFlagsFromString('--opt');
+  setFlagsFromString('--opt --sparkplug');
+}
+
+/** For an orchestrator. Its young generation may grow to 32 MB, so it collects less often. */
+export function allowLargeHeap(): void {
+  setFlagsFromString('--semi-space-growth-factor=2');
 }

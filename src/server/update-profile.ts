@@ -12,7 +12,7 @@ import { type DnsSettings, settleDns } from './dns-settings.ts';
 import { joinAsReplica, joinParent } from './join.ts';
 import { checkLog } from './log.ts';
 import { type LogSettings, settleLog } from './log-settings.ts';
-import { allowOptimiser } from './optimiser.ts';
+import { allowLargeHeap, allowOptimiser } from './optimiser.ts';
 import { type IsolationMode, optional, type Profile, writeProfile } from './profile.ts';
 import { readReplicaKey, replicaIdOf } from './replica-identity.ts';
 
@@ -74,7 +74,10 @@ export async function updateProfile(
   checkOptions(options, stored);
   const orchestrates =
     stored?.orchestrates ?? (options.join === undefined || options.role !== undefined);
-  if (orchestrates) allowOptimiser();
+  if (orchestrates) {
+    allowOptimiser();
+    allowLargeHeap();
+  }
   checkLog(options, orchestrates);
   if (!orchestrates && (options.dns || options.userPositions !== undefined))
     throw new CodedError(
