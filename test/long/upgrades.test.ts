@@ -7,7 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { dialThrough } from '../../src/adapters/streams/dial-back.ts';
 import { call } from '../../src/adapters/tls/call.ts';
+import { dialOptions } from '../../src/adapters/tls/dial.ts';
 import { download } from '../../src/adapters/tls/download.ts';
 import { UpgradeClient } from '../../src/cli/api/upgrade-client.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
@@ -258,6 +260,18 @@ test(
   },
   LONG_MS,
 );
+
+test('on demand, a voter connects other voters with its children, but no learner', async () => {
+  const flags = (name: string) => (name === 'root' ? ['--leadership', 'on-demand'] : []);
+  const { site } = await startGroup({ voters: 2, learners: 1, flags });
+  onTestFinished(() => site.abandon());
+  const dialAs = (name: string) => {
+    const identity = identityOf(site, name, 'replica-key.pem', 'replica.pem', 'ca.pem');
+    return dialThrough(`https://127.0.0.1:${site.root.port}`, 'root', dialOptions(identity));
+  };
+  (await dialAs('n2')).destroy();
+  await expect(dialAs('n3')).rejects.toThrow('Unexpected server response');
+});
 
 test(
   'free nodes and formed clusters are upgraded, and an earlier release is named',
