@@ -57,3 +57,8 @@ test('a node of another architecture gets no package', () => {
     'passedOver: it is linux-arm64, the package is for linux-x64',
   );
 });
+
+test('a node that stalls fails the upgrade after half an hour', () => {
+  const moves = movesAfter(['1 idle', ...Array(31).fill('1 preparing')].join(', '));
+  expect(moves).toMatch(/report, failed: it still reports "preparing" after 30 minutes$/);
+});

@@ -37,9 +37,11 @@ export class NodeUpgrade {
   /** The furthest order so far. */
   #stage: 'none' | 'prepare' | 'restart' = 'none';
   #from = '';
+  readonly #startedMs: number;
   #heardMs: number;
 
   constructor(facts: PackageFacts, nowMs: number) {
+    this.#startedMs = nowMs;
     this.#heardMs = nowMs;
     this.#package = facts;
   }
@@ -50,6 +52,10 @@ export class NodeUpgrade {
   }
 
   reported(report: UpgradeReport, nowMs: number): UpgradeMove {
+    if (report.phase !== 'idle' && nowMs - this.#startedMs > limits.nodeUpgradeMs) {
+      const reason = `it still reports "${report.phase}" after ${limits.nodeUpgradeMs / 60_000} minutes`;
+      return { type: 'failed', reason };
+    }
     if (report.phase === 'starting') return this.#wait('it has not joined its group', nowMs);
     this.#heardMs = nowMs;
     if (report.version === this.#package.version) return this.#hasNewVersion(report);
