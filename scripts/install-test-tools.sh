@@ -19,14 +19,14 @@ nft:nftables
 ip:iproute2
 setpriv:util-linux
 dig:bind9-dnsutils
-debootstrap:debootstrap
-systemd-nspawn:systemd-container
 '
 # Only `npm run test:long` needs these.
 [ "${TENDRIL_TEST_SERIES:-}" != long ] || tools="$tools
 podman:podman
 caddy:caddy
 prometheus:prometheus
+debootstrap:debootstrap
+systemd-nspawn:systemd-container
 "
 
 programs=''

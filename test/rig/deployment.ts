@@ -17,6 +17,7 @@ import { ApiClient } from '../../src/cli/api/api-client.ts';
 import { ApiTransport } from '../../src/cli/api/transport.ts';
 import { type Context, loadConfig, saveContext } from '../../src/cli/context/config-file.ts';
 import type { OrchestratorTarget } from '../../src/cli/context/target.ts';
+import { CodedError } from '../../src/core/model/errors.ts';
 import type { ReplicaRole } from '../../src/core/model/replicas.ts';
 import type { ServiceManifest } from '../../src/core/model/service.ts';
 import { serviceSchema } from '../../src/core/model/service.ts';
@@ -448,8 +449,13 @@ export class Deployment {
     for (const one of running) one.thaw();
     for (const { name, port } of running) {
       if (port === null) continue;
-      for (const { name: service, owner } of await this.api(name).services())
-        if (owner === 'user') await this.api(name).deleteService(service);
+      const api = this.api(name);
+      for (const { name: service, owner } of await api.services())
+        if (owner === 'user')
+          await api.deleteService(service).catch((error: unknown) => {
+            // It was being deleted over another replica of this orchestrator.
+            if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
+          });
     }
     if (this.root.isRunning)
       await this.until(
