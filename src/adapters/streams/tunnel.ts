@@ -166,7 +166,8 @@ export class Tunnel {
     this.#answerTimer = setTimeout(() => {
       this.#answerTimer = null;
       if (this.#flow.receivedBytes > before) return;
-      for (const stream of this.#opening) stream.destroy(new Error('the tunnel does not answer'));
+      for (const stream of this.#opening)
+        stream.destroy(new Error('the other end of the link does not answer'));
       this.end();
     }, limits.tunnelAnswerMs).unref();
   }
