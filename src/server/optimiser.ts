@@ -1,4 +1,4 @@
-/** Takes back the flags of V8 with which `bin/tendril` saves memory on an idle worker (ADR 0009). */
+/** Takes back the flags of V8 with which `bin/tendril` saves memory on a worker (ADR 0009). */
 import { setFlagsFromString } from 'node:v8';
 
 /** For an orchestrator, and for a worker that passes connections on. The compilers take 5 MB. */

@@ -140,7 +140,7 @@ function refusalOfReplica(
 ): ErrorCode | null {
   const peer = replicaPeerOf(request.socket);
   if (peer === null || 'refused' in peer) return 'certificate_refused';
-  // The child takes the other end for its parent. A learner must not run commands or upgrades there.
+  // The child takes the other end for its parent. A learner must not run programs there.
   const isVoter = group.membership.some(({ id, role }) => id === peer.id && role === 'voter');
   if (!isVoter) return 'not_a_member';
   return core.state.children.has(child) && core.viaOf(child) === null ? null : 'not_found';
