@@ -118,12 +118,13 @@ test('a viewer sees everything and changes nothing', async () => {
   const refused: string[] = [];
   for (const { method, path, id } of await operations()) {
     if (BY_TOKEN_OR_CERTIFICATE.includes(id)) continue;
-    const reads = method === 'GET';
+    // A WebSocket begins with GET.
+    const reads = method === 'GET' && !path.startsWith('/v1/debug/');
     const answer = await rawRequest(`${context.server}${path}`, {
       method,
       caPem: context.caPem,
       token: viewer,
-      ...(reads || method === 'DELETE' ? {} : { body: '{}' }),
+      ...(method === 'GET' || method === 'DELETE' ? {} : { body: '{}' }),
     });
     if (reads) expect([id, answer.status === 401 || answer.status === 403]).toEqual([id, false]);
     else expect([id, answer.status, codeOf(answer)]).toEqual([id, 403, 'forbidden']);
