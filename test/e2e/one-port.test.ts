@@ -51,6 +51,7 @@ const BY_TOKEN_OR_CERTIFICATE = [
   'getBlobAsChild',
   'getBlobAsReplica',
   'copyBlobs',
+  'upgradeReplica',
 ];
 
 async function operations(): Promise<Operation[]> {
