@@ -179,7 +179,7 @@ export const eventViewSchema = z.strictObject({
 });
 export type EventView = z.output<typeof eventViewSchema>;
 
-/** The beginning of the event that says why an instance was told to stop. */
+/** The beginning of the event that says why an instance has to stop. */
 export const STOP_EVENT = 'stops: ';
 
 export const tokenViewSchema = z.strictObject({

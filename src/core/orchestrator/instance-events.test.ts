@@ -29,7 +29,7 @@ function messagesOf(site: TestOrchestrator, id: string, start: string): string[]
     .map(({ message }) => message);
 }
 
-describe('an instance that is told to stop', () => {
+describe('an instance that has to stop', () => {
   test.each<[ClientRequest, string]>([
     [
       { type: 'scaleService', name: 'web', replicas: 0 },

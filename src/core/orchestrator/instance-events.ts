@@ -1,4 +1,4 @@
-/** The events of an instance: it runs, it has failed, or it was told to stop, and why. */
+/** The events of an instance: it runs, it has failed, or it has to stop, and why. */
 import { must, unreachable } from '../base/assert.ts';
 import { isEqual } from '../base/equal.ts';
 import type { InstanceReport } from '../model/messages.ts';
