@@ -27,7 +27,10 @@ const server = require('node:net').createServer((socket) => {
 }).listen(process.env.PORT, '127.0.0.1');
 process.on('SIGTERM', () => server.close());
 `;
-/** Lets the test connect as this instance, by a Unix socket for each used service. */
+/**
+ * Lets the test connect as this instance, by a Unix socket for each used service. At the socket
+ * `many`, it opens a number of connections at once.
+ */
 const CLIENT = `
 const net = require('node:net');
 for (const service of ['db', 'far']) {
@@ -38,6 +41,16 @@ for (const service of ['db', 'far']) {
     require('node:stream').pipeline(test, used, test, () => { test.destroy(); used.destroy(); });
   }).listen(path);
 }
+require('node:fs').rmSync(process.env.SOCKETS + '/many', { force: true });
+net.createServer((test) => test.once('data', async (count) => {
+  const sockets = Array.from({ length: Number(count) }, () => net.connect(5432, 'far'));
+  test.on('close', () => sockets.forEach((socket) => socket.destroy()));
+  const answers = await Promise.all(sockets.map((socket) => new Promise((resolve) => {
+    socket.on('error', () => {}).once('data', resolve).once('close', () => resolve(null));
+    socket.write('hello');
+  })));
+  test.write(answers.filter(Boolean).length + ' answers');
+})).listen(process.env.SOCKETS + '/many');
 `;
 
 let network: Network;
@@ -262,17 +275,12 @@ test('ten thousand connections at once are served, and disturb no other one', as
     async () => (await openOnes()).length === 0,
     SETTLED_MS,
   );
-  const many: Connection[] = [];
-  const answers: Promise<string>[] = [];
-  while (many.length < limits.serviceConnections) {
-    many.push(new Connection('far'));
-    answers.push(must(many.at(-1), 'a connection').ask('hello'));
-    // A Unix socket refuses connections while its queue is full.
-    if (many.length % 100 === 0) await attempt('db', 1);
-  }
-  expect((await Promise.all(answers)).filter((answer) => answer === '')).toHaveLength(0);
+  const many = new Connection('many');
+  expect(await many.ask(`${limits.serviceConnections}`)).toBe(
+    `${limits.serviceConnections} answers`,
+  );
   await expect(Connection.open('far')).rejects.toThrow('no connection');
   expect(await answering()).toEqual(NODES);
-  for (const one of many) one.close();
+  many.close();
   await site.until('far answers again', () => attempt('far', 1).catch(() => null), SETTLED_MS);
 });
