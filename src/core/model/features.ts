@@ -12,7 +12,8 @@ import type { ClientRequest } from './requests.ts';
 import { imageLoginOf } from './secrets.ts';
 import type { ServiceSpec } from './service.ts';
 
-export const FEATURES = [
+/** Release 0.1 looks for these by their names. */
+const NAMED_FEATURES = [
   'configs',
   'health',
   'releases',
@@ -21,13 +22,23 @@ export const FEATURES = [
   'users',
   'pool',
   'tasks',
-  'operations',
 ] as const;
+
+/**
+ * Release 0.1 refuses a child whose version has more than 64 characters with its features. So later
+ * features are announced by their number: `2` means the first two. Add new features at the end.
+ */
+const COUNTED_FEATURES = ['operations', 'runtimes'] as const;
+
+export const FEATURES = [...NAMED_FEATURES, ...COUNTED_FEATURES] as const;
 export type Feature = (typeof FEATURES)[number];
 
-/** Release 0.1 refuses a child whose version has more than 64 characters with its features. */
-function announcedName(feature: Feature): string {
-  return feature === 'operations' ? 'op' : feature;
+/** The build metadata that announces these features. */
+function identifiersOf(features: readonly Feature[]): readonly string[] {
+  const names = NAMED_FEATURES.filter((feature) => features.includes(feature));
+  const firstMissing = COUNTED_FEATURES.findIndex((feature) => !features.includes(feature));
+  const count = firstMissing === -1 ? COUNTED_FEATURES.length : firstMissing;
+  return count === 0 ? names : [...names, String(count)];
 }
 
 /** Marks a program that may have to give way to its predecessor (ADR 0035). */
@@ -38,7 +49,7 @@ const TRIAL = 'trial';
  * has to understand the log and the assignments if it returns (UP6).
  */
 export function onTrial(version: string, previous: string): string {
-  return `${version}+${[TRIAL, ...commonFeatures([previous]).map(announcedName)].join('.')}`;
+  return `${version}+${[TRIAL, ...identifiersOf(commonFeatures([previous]))].join('.')}`;
 }
 
 export function isOnTrial(software: string): boolean {
@@ -52,10 +63,10 @@ export function ownFeatures(version: string): readonly Feature[] {
 
 /** What the program announces: its own features, as far as they are among `features`. */
 export function withFeatures(version: string, features: readonly Feature[] = FEATURES): string {
-  const announced = ownFeatures(version).filter((feature) => features.includes(feature));
+  const announced = identifiersOf(ownFeatures(version).filter((own) => features.includes(own)));
   return announced.length === 0
     ? versionOf(version)
-    : `${versionOf(version)}+${announced.map(announcedName).join('.')}`;
+    : `${versionOf(version)}+${announced.join('.')}`;
 }
 
 /** `software`: a version, with the features that its program has announced. */
@@ -64,7 +75,10 @@ export function versionOf(software: string): string {
 }
 
 export function hasFeature(software: string, feature: Feature): boolean {
-  return (software.split('+')[1]?.split('.') ?? []).includes(announcedName(feature));
+  const identifiers = software.split('+')[1]?.split('.') ?? [];
+  const counted: readonly Feature[] = COUNTED_FEATURES;
+  const position = counted.indexOf(feature);
+  return position === -1 ? identifiers.includes(feature) : Number(identifiers.at(-1)) > position;
 }
 
 /** What all of these programs can do. */

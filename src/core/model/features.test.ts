@@ -1,0 +1,20 @@
+import { describe, expect, test } from 'vitest';
+import { commonFeatures, FEATURES, hasFeature, onTrial, withFeatures } from './features.ts';
+
+describe('announced features', () => {
+  test('fit the 64 characters that release 0.1 accepts', () => {
+    expect(withFeatures('0.1.0').length).toBeLessThanOrEqual(64);
+    expect(commonFeatures([withFeatures('0.1.0')])).toEqual(FEATURES);
+  });
+
+  test('are counted after release 0.1', () => {
+    expect(withFeatures('0.1.0', ['tasks', 'operations'])).toBe('0.1.0+tasks.1');
+    expect(commonFeatures(['0.1.0+tasks.1', '0.3.0+tasks.40'])).toEqual(['tasks', 'operations']);
+    expect(hasFeature('0.1.0+tasks', 'operations')).toBe(false);
+    expect(hasFeature('0.1.9', 'operations')).toBe(false);
+  });
+
+  test('of a version on trial are those of its predecessor', () => {
+    expect(onTrial('0.2.0', '0.1.0+tasks.1')).toBe('0.2.0+trial.tasks.1');
+  });
+});
