@@ -23,6 +23,7 @@ import { TUNNEL_PATH } from '../core/model/connections.ts';
 import { DEBUG_PATH } from '../core/model/debug.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { REPLICAS_HEADER } from '../core/model/leadership.ts';
+import { asRequest } from '../formats/web-socket-proxy.ts';
 import { checkAccess, checkParentAccess, isBeforeToken, ROLE_HEADER } from './access.ts';
 import { schemaController } from './compilers.ts';
 import type { Api, ApiComponents, ApiLimits, RouteContext } from './context.ts';
@@ -55,7 +56,6 @@ import { upgradeRoutes } from './routes/upgrades.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 import { watchRoutes } from './routes/watching.ts';
 import { OpenStreams } from './streams.ts';
-import { asRequest } from './web-sockets.ts';
 
 export interface ApiServer {
   /** For the TLS port. */

@@ -35,6 +35,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/status.ts'),
   },
   {
+    name: 'dashboard',
+    group: 'Start and check:',
+    summary: 'show everything in a browser',
+    load: () => import('./commands/dashboard.ts'),
+  },
+  {
     name: 'doctor',
     group: 'Start and check:',
     summary: 'check the connection and this machine',

@@ -1,6 +1,47 @@
-/** What a proxy does with a request for a WebSocket (RFC 9110, section 7.8). */
-import type { IncomingMessage } from 'node:http';
+/** What servers and proxies do with a request for a WebSocket (RFC 9110, section 7.8). */
+import {
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+  type RequestListener,
+  ServerResponse,
+} from 'node:http';
 import type { Duplex } from 'node:stream';
+
+/** A browser offers it, and fails unless the server selects it. */
+const SUBPROTOCOL = 'tendril';
+const CREDENTIAL_SUBPROTOCOL = /(?:^|,) *bearer\.([\w-]+) *(?:,|$)/;
+
+/** Makes a listener for the event `upgrade` of a server, which treats it as any other request. */
+export function asRequest(
+  listener: RequestListener,
+): (request: IncomingMessage, socket: Duplex, head: Buffer) => void {
+  return (request, socket, head) => {
+    if (head.length > 0) socket.unshift(head);
+    moveCredential(request);
+    const response = new ServerResponse(request);
+    response.shouldKeepAlive = false;
+    try {
+      response.assignSocket(request.socket);
+    } catch {
+      socket.destroy(); // the client has not waited for the answer to its previous request
+      return;
+    }
+    response.once('finish', () => socket.end(() => socket.destroy()));
+    listener(request, response);
+  };
+}
+
+/**
+ * A browser cannot set `Authorization` for a WebSocket. It sends the credential in base64url as a
+ * subprotocol, as for Kubernetes. No answer and no cluster may get that subprotocol.
+ */
+function moveCredential({ headers }: IncomingMessage): void {
+  const [, encoded] = CREDENTIAL_SUBPROTOCOL.exec(headers['sec-websocket-protocol'] ?? '') ?? [];
+  if (encoded === undefined) return;
+  const credential = Buffer.from(encoded, 'base64url').toString('latin1');
+  if (/^[!-~]+$/.test(credential)) headers.authorization = `Bearer ${credential}`;
+  headers['sec-websocket-protocol'] = SUBPROTOCOL;
+}
 
 /** Node sets this property if it has handed the socket over. Headers alone do not show that. */
 export function isUpgrade(request: IncomingMessage): boolean {
@@ -18,10 +59,13 @@ export function upgradeHeaders(request: IncomingMessage): Readonly<Record<string
 }
 
 /** `answer`: the next server has accepted. From now on, bytes pass in both directions. */
-export function completeUpgrade(client: Duplex, answer: IncomingMessage): void {
+export function completeUpgrade(request: IncomingMessage, answer: IncomingMessage): void {
+  const client = request.socket;
+  const isBrowser = request.headers['sec-websocket-protocol'] === SUBPROTOCOL;
   const { headers, socket: server } = answer;
   client.write(
     'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n' +
+      (isBrowser ? `Sec-WebSocket-Protocol: ${SUBPROTOCOL}\r\n` : '') +
       `Sec-WebSocket-Accept: ${headers['sec-websocket-accept']}\r\n\r\n`,
   );
   // `pipeline` would add more listeners than Node accepts without a warning.
@@ -37,4 +81,17 @@ export function completeUpgrade(client: Duplex, answer: IncomingMessage): void {
     .on('close', end)
     .pipe(client);
   if (client.destroyed) end();
+}
+
+/** The headers that a proxy passes on. */
+export function pickHeaders(
+  headers: IncomingHttpHeaders,
+  names: readonly string[],
+): Record<string, string> {
+  const picked: Record<string, string> = {};
+  for (const name of names) {
+    const value = headers[name];
+    if (typeof value === 'string') picked[name] = value;
+  }
+  return picked;
 }

@@ -3,8 +3,10 @@
  * and no child would be known.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { refuse } from '../adapters/tls/leader-forwarding.ts';
 import { SecureServer } from '../adapters/tls/secure-server.ts';
-import { asRequest } from '../api/web-sockets.ts';
+import { PAGE_PATH } from '../core/model/page.ts';
+import { asRequest } from '../formats/web-socket-proxy.ts';
 import { parseListen, portUrl } from './listen.ts';
 import type { OrchestratorApi } from './orchestrator-api.ts';
 import type { Profile } from './profile.ts';
@@ -57,6 +59,14 @@ export class OrchestratorListener implements Subsystem {
   #handle(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
     if (this.server.isStranger(socket) && this.#api.isKnown(request)) this.server.noteKnown(socket);
-    this.#api.handle(request, response);
+    if (PAGE_PATH.test(request.url ?? ''))
+      servePage(request, response).catch(() => response.destroy());
+    else this.#api.handle(request, response);
   }
+}
+
+/** Each replica serves the dashboard itself, also without a leader. */
+async function servePage(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const { servePageFile } = await import('../formats/page-files.ts');
+  if (!(await servePageFile(request, response))) refuse(response, 'not_found', null);
 }

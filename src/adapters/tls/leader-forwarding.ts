@@ -90,7 +90,7 @@ export class LeaderForwarding {
     );
     outgoing.once('upgrade', (answer, socket, head) => {
       socket.setTimeout(0).unshift(head);
-      completeUpgrade(request.socket, answer);
+      completeUpgrade(request, answer);
     });
     outgoing.once('timeout', () => outgoing.destroy());
     outgoing.once('error', () => {

@@ -1,8 +1,12 @@
 /** Forwards requests and streams to the API of a cluster. */
-import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
 import { CodedError } from '../../core/model/errors.ts';
-import { completeUpgrade, isUpgrade, upgradeHeaders } from '../../formats/web-socket-proxy.ts';
+import {
+  completeUpgrade,
+  isUpgrade,
+  pickHeaders,
+  upgradeHeaders,
+} from '../../formats/web-socket-proxy.ts';
 import { checkRole, ROLE_HEADER } from '../access.ts';
 import { actorHeader } from '../actor.ts';
 import { callChild } from '../child-api.ts';
@@ -68,7 +72,7 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           method,
           path: `/v1/${pathBelow(request.raw.url ?? '')}`,
           headers: {
-            ...pick(request.headers, FORWARDED_REQUEST_HEADERS),
+            ...pickHeaders(request.headers, FORWARDED_REQUEST_HEADERS),
             ...actorHeader(request),
             ...upgradeHeaders(request.raw),
             [ROLE_HEADER]: request.role ?? 'viewer',
@@ -77,13 +81,13 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           signal,
         }).finally(settle);
         if (isDebug && answer.statusCode === 101) {
-          completeUpgrade(reply.hijack().request.raw.socket, answer);
+          completeUpgrade(reply.hijack().request.raw, answer);
           return;
         }
         await sendStream(
           reply,
           answer.statusCode ?? 502,
-          pick(answer.headers, FORWARDED_ANSWER_HEADERS),
+          pickHeaders(answer.headers, FORWARDED_ANSWER_HEADERS),
           answer,
           streaming,
         );
@@ -94,16 +98,4 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
 /** URL-encoded, with the query. */
 function pathBelow(url: string): string {
   return /^\/v1\/clusters\/[^/]+\/api\/(.*)$/s.exec(url)?.[1] ?? '';
-}
-
-function pick(
-  headers: IncomingMessage['headers'],
-  names: readonly string[],
-): Record<string, string> {
-  const picked: Record<string, string> = {};
-  for (const name of names) {
-    const value = headers[name];
-    if (typeof value === 'string') picked[name] = value;
-  }
-  return picked;
 }

@@ -148,3 +148,21 @@ function codeOfStatus(status: number): ErrorCode {
   if (status >= 500) return 'unavailable';
   return 'invalid_request';
 }
+
+/**
+ * The most useful error of all replicas: first that of an answer, then that of a lost connection,
+ * then that of a failed one.
+ */
+export function reasonOf(failures: ReadonlyMap<string, Failure>): CodedError | null {
+  const all = [...failures.values()];
+  const mostUseful =
+    all.find(({ kind }) => kind === 'refused') ??
+    all.find(({ kind }) => kind === 'lost') ??
+    all.find(({ error }) => error.code !== 'unreachable');
+  if (mostUseful || all.length < 2) return (mostUseful ?? all[0])?.error ?? null;
+  const prefix = `${ERRORS.unreachable.message}: `;
+  return new CodedError(
+    'unreachable',
+    all.map(({ error }) => error.message.replace(prefix, '')).join('; '),
+  );
+}

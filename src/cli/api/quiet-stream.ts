@@ -20,6 +20,7 @@ export function checkWhileQuiet(
   let received = socket.bytesRead;
   let timer: NodeJS.Timeout;
   const checkLater = () => {
+    if (response.destroyed) return;
     timer = setTimeout(() => {
       const isQuiet = socket.bytesRead === received;
       received = socket.bytesRead;

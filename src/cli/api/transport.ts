@@ -18,7 +18,7 @@ import { ADDRESS_PATTERN, Addresses } from '../../core/base/addresses.ts';
 import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits.ts';
 import { Prng, type Random } from '../../core/base/prng.ts';
-import { CodedError, ERRORS, type ErrorCode } from '../../core/model/errors.ts';
+import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import { REPLICAS_HEADER } from '../../core/model/leadership.ts';
 import { type ClusterPath, routeInCluster } from '../context/cluster-path.ts';
 import type { OrchestratorTarget } from '../context/target.ts';
@@ -29,7 +29,7 @@ import {
   type RequestTimeouts,
   type ServerCertificate,
 } from './exchange.ts';
-import { Failure, StreamBroken } from './failures.ts';
+import { Failure, reasonOf, StreamBroken } from './failures.ts';
 import { checkWhileQuiet } from './quiet-stream.ts';
 import type { AdoptSocket } from './web-socket.ts';
 
@@ -170,7 +170,7 @@ export class ApiTransport {
     const isRead = method === 'GET';
     // Behind a replica that works, a cluster may be slow.
     const isOneOfSeveral = this.#known.length > 1 && cluster.length === 0;
-    const headers = { ...(isRead ? {} : { 'idempotency-key': randomUUID() }), ...options.headers };
+    const headers = { ...idempotencyHeader(isRead), ...options.headers };
     return this.#withRetries({
       attempt: async (server, timeouts) => {
         const { head, body } = await this.#exchange.json(
@@ -228,6 +228,24 @@ export class ApiTransport {
       stopChecks();
       response?.destroy();
     }
+  }
+
+  /** For a proxy: resolves to a 2xx answer of any type. The caller reads or destroys it. */
+  forward(method: string, path: string, { body, headers }: RequestOptions) {
+    const isRead = method === 'GET';
+    const options = { body, headers: { ...idempotencyHeader(isRead), ...headers } };
+    const route = routeInCluster(this.cluster, path);
+    return this.#withRetries({
+      attempt: async (server, timeouts) => {
+        const answer = await this.#exchange.open(server, method, route, options, timeouts);
+        this.#learn(answer);
+        return answer.once('close', checkWhileQuiet(this.#exchange, server, answer));
+      },
+      retryMs: this.#options.retryMs ?? RETRY_MS,
+      answerMs: ANSWER_TIMEOUT_MS,
+      retriesUnreachable: false,
+      temporary: isRead ? LEADERLESS : [...LEADERLESS, 'unavailable'],
+    });
   }
 
   /** Opens a WebSocket. A lost request is not sent again, because its command may have run. */
@@ -355,29 +373,15 @@ export class ApiTransport {
   }
 }
 
+function idempotencyHeader(isRead: boolean): Readonly<Record<string, string>> {
+  return isRead ? {} : { 'idempotency-key': randomUUID() };
+}
+
 function isServer(text: string | null): text is string {
   return (
     text !== null &&
     text.length <= limits.addressLength &&
     ADDRESS_PATTERN.test(text) &&
     URL.canParse(text)
-  );
-}
-
-/**
- * The most useful error of all replicas: first that of an answer, then that of a lost connection,
- * then that of a failed one.
- */
-function reasonOf(failures: ReadonlyMap<string, Failure>): CodedError | null {
-  const all = [...failures.values()];
-  const mostUseful =
-    all.find(({ kind }) => kind === 'refused') ??
-    all.find(({ kind }) => kind === 'lost') ??
-    all.find(({ error }) => error.code !== 'unreachable');
-  if (mostUseful || all.length < 2) return (mostUseful ?? all[0])?.error ?? null;
-  const prefix = `${ERRORS.unreachable.message}: `;
-  return new CodedError(
-    'unreachable',
-    all.map(({ error }) => error.message.replace(prefix, '')).join('; '),
   );
 }

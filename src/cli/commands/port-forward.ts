@@ -3,12 +3,11 @@ import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { type Command, InvalidArgumentError } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
-import { listenError } from '../../core/model/listen-error.ts';
 import { writeBytes } from '../../formats/debug-frames.ts';
 import { DebugClient } from '../api/debug-client.ts';
 import { withTransport } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
-import { HintedError } from '../hinted-error.ts';
+import { LOOPBACK, listenOnLoopback } from '../loopback.ts';
 import { addExamples } from '../options.ts';
 import { printable, type Shell } from '../shell.ts';
 
@@ -19,14 +18,11 @@ interface PortPair {
   readonly remote: string | undefined;
 }
 
-/** Other machines must not get what only an admin may reach. */
-const ADDRESS = '127.0.0.1';
-
 export function register(program: Command, shell: Shell): void {
   const command = program
     .command('port-forward')
     .description(
-      `Forwards connections from ${ADDRESS} to a TCP port of an instance, until Ctrl-C. ` +
+      `Forwards connections from ${LOOPBACK} to a TCP port of an instance, until Ctrl-C. ` +
         'For a service, each connection goes to a ready instance (docs/debugging.md).',
     )
     .argument('<name>', 'service or instance')
@@ -48,9 +44,9 @@ export function register(program: Command, shell: Shell): void {
             for await (const _bytes of (await open({ dryRun: 'true' })).output());
             const server = createServer({ allowHalfOpen: true, noDelay: true });
             servers.push(server.on('connection', (user) => void forward(shell, user, open)));
-            const port = await listen(server, local);
+            const port = await listenOnLoopback(server, local);
             const to = remote ? `port ${remote} of ${name}` : name;
-            shell.stdout.write(`Forwarding ${ADDRESS}:${port} to ${to}\n`);
+            shell.stdout.write(`Forwarding ${LOOPBACK}:${port} to ${to}\n`);
           }
           if (!transport.ended.aborted) await once(transport.ended, 'abort');
           throw new Exit('interrupted');
@@ -67,17 +63,6 @@ function parsePair(written: string): PortPair {
   if (!whole || Number(local) > 65_535)
     throw new InvalidArgumentError(`${written}: expected LOCAL:PORT, such as 8080:http or 8080:80`);
   return { local: Number(local), remote };
-}
-
-/** Resolves to the port. */
-async function listen(server: Server, port: number): Promise<number> {
-  await once(server.listen(port, ADDRESS), 'listening').catch((error: Error) => {
-    const { code } = listenError('', error);
-    const hint = 'Choose another local port. Ports below 1024 need root.';
-    throw new HintedError(code, `${ADDRESS}:${port}`, [], hint);
-  });
-  const address = server.address();
-  return typeof address === 'object' && address ? address.port : port;
 }
 
 /** A failure ends only this connection. */

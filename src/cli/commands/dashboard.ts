@@ -1,0 +1,43 @@
+/** `tendril dashboard` */
+import { once } from 'node:events';
+import { type Command, InvalidArgumentError } from 'commander';
+import { withTransport } from '../connect.ts';
+import { DashboardProxy } from '../dashboard/dashboard-proxy.ts';
+import { Exit } from '../exit-codes.ts';
+import { addExamples } from '../options.ts';
+import type { Shell } from '../shell.ts';
+
+export function register(program: Command, shell: Shell): void {
+  const command = program
+    .command('dashboard')
+    .description(
+      'Serves the dashboard on 127.0.0.1 until Ctrl-C, and prints a link to it. ' +
+        'The page has the rights of your token (docs/dashboard.md).',
+    )
+    .option('--port <port>', 'local port (default: any free port)', parsePort);
+  addExamples(command, 'tendril dashboard', 'tendril dashboard --cluster garching --port 8001');
+  command.action(({ port = 0 }: { readonly port?: number }, called: Command) =>
+    withTransport(shell, called, async (transport) => {
+      // A wrong address, token or cluster is an error of the command, not of the page.
+      await transport.json('GET', '/v1/status');
+      const proxy = new DashboardProxy(transport);
+      await proxy.open(port);
+      const printLink = () => void shell.stdout.write(`${proxy.newLink()}\n`);
+      shell.stderr.write(
+        `Dashboard of ${transport.destination}\n` +
+          'The link works once. Enter prints a new link, and Ctrl-C ends the dashboard.\n',
+      );
+      printLink();
+      shell.stdin.on('data', printLink);
+      if (!transport.ended.aborted) await once(transport.ended, 'abort');
+      shell.stdin.destroy();
+      proxy.close();
+      throw new Exit('interrupted');
+    }),
+  );
+}
+
+function parsePort(text: string): number {
+  if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
+  throw new InvalidArgumentError('expected a number from 0 to 65535');
+}

@@ -1,0 +1,63 @@
+/**
+ * Decides which requests the proxy of the dashboard accepts (ADR 0036). Every user of the machine
+ * can connect to it, and so can every web page in the user's browser.
+ *
+ *  DB2. A code is accepted once.
+ *  DB6. A request to the API needs the cookie and the key. Browsers also send the cookie to other
+ *       ports of the host, but only the page has the key.
+ */
+import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+import type { IncomingHttpHeaders } from 'node:http';
+import { CodedError } from '../../core/model/errors.ts';
+import { HintedError } from '../hinted-error.ts';
+
+/** Any port, because `ssh -L` may change it. */
+const LOOPBACK_HOST = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d+)?$/;
+const NEW_LINK_HINT = 'Press Enter where the dashboard was started, and open the new link.';
+
+export class BrowserAccess {
+  readonly #cookie: string;
+  readonly #key = newSecret();
+  #code: string | null = null;
+
+  /** `port`: browsers keep the cookies of all ports together, so it is part of the name. */
+  constructor(port: number) {
+    this.#cookie = `tendril-${port}=${newSecret()}`;
+  }
+
+  /** Replaces the previous code. */
+  newCode(): string {
+    this.#code = newSecret();
+    return this.#code;
+  }
+
+  /** Returns the key and the value for `Set-Cookie`. Throws `unauthenticated`. */
+  redeemCode(code: string): { readonly key: string; readonly setCookie: string } {
+    if (this.#code === null || !isSame(code, this.#code))
+      throw new HintedError('unauthenticated', 'the link is used or outdated', [], NEW_LINK_HINT);
+    this.#code = null;
+    return { key: this.#key, setCookie: `${this.#cookie}; HttpOnly; SameSite=Strict; Path=/` };
+  }
+
+  /** Throws `unauthenticated`. */
+  checkSession({ authorization = '', cookie = '' }: IncomingHttpHeaders): void {
+    const hasCookie = cookie.split('; ').some((sent) => isSame(sent, this.#cookie));
+    if (!hasCookie || !isSame(authorization, `Bearer ${this.#key}`))
+      throw new HintedError('unauthenticated', 'this browser has no session', [], NEW_LINK_HINT);
+  }
+}
+
+/** Refuses requests of other sites, also if their name resolves to loopback (DNS rebinding). */
+export function checkOrigin({ host = '', origin }: IncomingHttpHeaders): void {
+  if (!LOOPBACK_HOST.test(host) || (origin !== undefined && origin !== `http://${host}`))
+    throw new CodedError('invalid_request', 'the dashboard answers only its own page');
+}
+
+function newSecret(): string {
+  return randomBytes(18).toString('base64url');
+}
+
+function isSame(sent: string, secret: string): boolean {
+  const hash = (text: string) => createHash('sha256').update(text).digest();
+  return timingSafeEqual(hash(sent), hash(secret));
+}

@@ -1,0 +1,140 @@
+/**
+ * Serves the dashboard on loopback, and forwards its requests with the token of the context, as
+ * `kubectl proxy` does (ADR 0036). The transport retries them at other replicas.
+ */
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { pipeline } from 'node:stream/promises';
+import { WebSocketServer } from 'ws';
+import { limits } from '../../core/base/limits.ts';
+import { CodedError, ERRORS } from '../../core/model/errors.ts';
+import { DebugSocket, SOCKET_OPTIONS } from '../../formats/debug-socket.ts';
+import { asRequest, isUpgrade, pickHeaders } from '../../formats/web-socket-proxy.ts';
+import { isRecord } from '../api/failures.ts';
+import type { ApiTransport } from '../api/transport.ts';
+import { LOOPBACK, listenOnLoopback } from '../loopback.ts';
+import { BrowserAccess, checkOrigin } from './browser-access.ts';
+
+const REQUEST_HEADERS = ['accept', 'content-type', 'idempotency-key', 'last-event-id'];
+/** The page takes the time of the orchestrator from `date`. */
+const ANSWER_HEADERS = ['content-type', 'date'];
+/** An answer may contain the output of a service. No browser may store it or run it. */
+const OWN_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
+
+export class DashboardProxy {
+  readonly #transport: ApiTransport;
+  readonly #server = createServer();
+  readonly #webSockets = new WebSocketServer({ ...SOCKET_OPTIONS, noServer: true });
+  #access = new BrowserAccess(0);
+  #port = 0;
+
+  constructor(transport: ApiTransport) {
+    this.#transport = transport;
+    const handle = (request: IncomingMessage, response: ServerResponse) => {
+      this.#route(request, response).catch((error: unknown) => refuse(response, error));
+    };
+    this.#server.on('request', handle).on('upgrade', asRequest(handle));
+    this.#server.on('connection', (socket) => socket.on('error', () => socket.destroy()));
+  }
+
+  /** `port` 0: any free port. */
+  async open(port: number): Promise<void> {
+    this.#port = await listenOnLoopback(this.#server, port);
+    this.#access = new BrowserAccess(this.#port);
+  }
+
+  /** The link works once, and replaces the previous one. Browsers never send a fragment. */
+  newLink(): string {
+    return `http://${LOOPBACK}:${this.#port}/#code=${this.#access.newCode()}`;
+  }
+
+  close(): void {
+    this.#server.close().closeAllConnections();
+    for (const socket of this.#webSockets.clients) socket.terminate();
+  }
+
+  async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { headers, method, url = '' } = request;
+    checkOrigin(headers);
+    if (url.startsWith('/v1/')) {
+      this.#access.checkSession(headers);
+      if (isUpgrade(request)) await this.#forwardSocket(request);
+      else await this.#forward(request, response);
+    } else if (url === '/session' && method === 'POST') await this.#signIn(request, response);
+    else {
+      const { servePageFile } = await import('../../formats/page-files.ts');
+      if (!(await servePageFile(request, response))) throw new CodedError('not_found', 'the file');
+    }
+  }
+
+  async #signIn(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const body = await readBody(request, limits.strangerBodyBytes);
+    const { key, setCookie } = this.#access.redeemCode(parseCode(body.toString()));
+    sendJson(response.setHeader('set-cookie', setCookie), 200, { key });
+  }
+
+  async #forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { method = 'GET', url = '' } = request;
+    const body = await readBody(request, limits.requestBodyBytes);
+    const answer = await this.#transport.forward(method, url, {
+      headers: pickHeaders(request.headers, REQUEST_HEADERS),
+      body: body.length === 0 ? undefined : body,
+    });
+    const headers = { ...pickHeaders(answer.headers, ANSWER_HEADERS), ...OWN_HEADERS };
+    response.writeHead(answer.statusCode ?? 200, headers).flushHeaders();
+    await pipeline(answer, response);
+  }
+
+  async #forwardSocket(request: IncomingMessage): Promise<void> {
+    const { socket, url = '' } = request;
+    const server = await this.#transport.openSocket(url, (opened) => new DebugSocket(opened));
+    if (socket.destroyed) server.terminate();
+    socket.once('close', () => server.terminate());
+    this.#webSockets.handleUpgrade(request, socket, Buffer.alloc(0), (opened) => {
+      const browser = new DebugSocket(opened);
+      void passFrames(server, browser);
+      void passFrames(browser, server);
+    });
+  }
+}
+
+async function passFrames(from: DebugSocket, to: DebugSocket): Promise<void> {
+  for await (const frame of from.frames) await to.send(frame);
+  to.close();
+}
+
+async function readBody(request: IncomingMessage, maxBytes: number): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  // The rest of a large body is read too: a browser shows no answer before it has sent all.
+  for await (const chunk of request as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes <= maxBytes) chunks.push(chunk);
+  }
+  if (bytes > maxBytes) throw new CodedError('too_large', `the limit is ${maxBytes} bytes`);
+  return Buffer.concat(chunks);
+}
+
+function parseCode(text: string): string {
+  try {
+    const body: unknown = JSON.parse(text);
+    if (isRecord(body) && typeof body.code === 'string') return body.code;
+  } catch {
+    // The same error as for other JSON.
+  }
+  throw new CodedError('invalid_request', 'expected {"code": "CODE"}');
+}
+
+/** In the format of the API. */
+function refuse(response: ServerResponse, error: unknown): void {
+  if (response.headersSent || !(error instanceof CodedError)) {
+    response.destroy(); // a connection broke, or the proxy stops
+    return;
+  }
+  const { code, message, hint, details } = error;
+  sendJson(response, ERRORS[code].status, { error: { code, message, hint, details } });
+}
+
+function sendJson(response: ServerResponse, status: number, body: object): void {
+  response.writeHead(status, { 'content-type': 'application/json', ...OWN_HEADERS });
+  response.end(JSON.stringify(body));
+}
