@@ -43,6 +43,7 @@ function rows(): ReadonlyMap<string, Row> {
 const MINIMAL: Readonly<Record<string, object>> = {
   process: { command: ['x'], uses: [{ service: 'x' }] },
   python: { script: 'x', uses: [{ service: 'x' }] },
+  javascript: { script: 'x', uses: [{ service: 'x' }] },
   container: {
     ...{ image: 'x', uses: [{ service: 'x' }], mounts: [{ source: '/a', target: '/b' }] },
     ...{ devices: [{ source: '/dev/a' }], capabilities: {} },

@@ -34,6 +34,7 @@ export const EXAMPLES = ['web.yaml', 'clock.yaml', 'hello-container.yaml'];
 export const RUNTIME_NEEDS: Readonly<Record<string, string>> = {
   process: 'Linux',
   python: 'Python 3',
+  javascript: 'Linux',
   container: 'running Docker or Podman',
 };
 

@@ -1,8 +1,8 @@
 /**
- * A runtime starts and stops instances on a node. The adapters are process, python and container
- * (Docker). The conformance suite is test/conformance/runtime.ts.
+ * A runtime starts and stops instances on a node. docs/runtimes.md lists the adapters. The
+ * conformance suite is test/conformance/runtime.ts.
  *
- * Every adapter guarantees:
+ * Every adapter guarantees, except for what src/core/model/runtime-abilities.ts says it cannot do:
  *  R1. `start` is idempotent: if an instance with this id runs already, no second one is started.
  *  R2. Instances continue when this program ends. After a restart, `list` returns those that run
  *      and those that have ended meanwhile.

@@ -13,6 +13,7 @@ import { FileStore } from '../adapters/file-store/store.ts';
 import { OsHostPorts } from '../adapters/native/host-ports.ts';
 import { httpProbe } from '../adapters/native/http-probe.ts';
 import { Listeners } from '../adapters/native/listeners.ts';
+import { createJavaScriptRuntime } from '../adapters/native/module-runtimes.ts';
 import { createProcessRuntime } from '../adapters/native/process.ts';
 import { endProcesses } from '../adapters/native/process-tree.ts';
 import { createPythonRuntime } from '../adapters/native/python.ts';
@@ -345,6 +346,7 @@ function createRuntimes(
   return [
     createProcessRuntime({ clock }, { directory: join(directory, 'process'), ...native }),
     createPythonRuntime({ clock }, { directory: join(directory, 'python'), ...native }),
+    createJavaScriptRuntime({ clock }, { directory: join(directory, 'javascript'), ...native }),
     new ContainerRuntime(
       {
         ...{ clock, images },

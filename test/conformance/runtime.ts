@@ -19,7 +19,8 @@ import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { TmpfsSecretFiles } from '../../src/adapters/tmpfs/secret-files.ts';
 import { limits } from '../../src/core/base/limits.ts';
 import { CodedError } from '../../src/core/model/errors.ts';
-import { serviceSpecSchema } from '../../src/core/model/service.ts';
+import { type Ability, isAble } from '../../src/core/model/runtime-abilities.ts';
+import { type RuntimeName, serviceSpecSchema } from '../../src/core/model/service.ts';
 import type { Client } from '../../src/ports/network-rules.ts';
 import type { InstanceSecrets } from '../../src/ports/runtime.ts';
 import { debuggingCases } from './runtime-debugging.ts';
@@ -31,12 +32,18 @@ import {
   RuntimeNode,
   until,
 } from './runtime-node.ts';
+import { refusalCases } from './runtime-refusals.ts';
 
 export function runtimeConformance(
-  name: string,
+  name: RuntimeName,
   makeFixture: () => RuntimeFixture | Promise<RuntimeFixture>,
+  variant = '',
 ): void {
-  describe(`runtime ${name}`, () => {
+  const can = (...abilities: Ability[]) => abilities.every((ability) => isAble(name, ability));
+  /** Defines the case only for a runtime with these abilities. */
+  const itCan = (...abilities: Ability[]) => (can(...abilities) ? it : () => undefined);
+
+  describe(`runtime ${name}${variant}`, () => {
     let fixture: RuntimeFixture;
     let base: string;
     let node: RuntimeNode;
@@ -72,7 +79,7 @@ export function runtimeConformance(
       expect(detection.detail).not.toBe('');
     });
 
-    it('runs a program that can be reached at its endpoint', async () => {
+    itCan('listen')('runs a program that can be reached at its endpoint', async () => {
       const { request, endpoints } = await node.start('web-1', fixture.programs.serve());
       expect(endpoints).toEqual([
         { name: 'http', address: '127.0.0.1', port: request.hostPorts.http },
@@ -96,8 +103,8 @@ export function runtimeConformance(
       expect(text).toContain('GREETING=a "b" $c\nd');
       expect(text).toMatch(/^TENDRIL_INSTANCE=env-1$/m);
       expect(text).toMatch(/^TENDRIL_SERVICE=sample$/m);
-      expect(text).toMatch(/^PORT=\d+$/m);
-      expect(text).toMatch(/^PORT_SECOND_ONE=\d+$/m);
+      for (const port of [/^PORT=\d+$/m, /^PORT_SECOND_ONE=\d+$/m])
+        expect(port.test(text)).toBe(can('listen'));
       expect(text).not.toContain('ours alone');
     });
 
@@ -183,7 +190,7 @@ export function runtimeConformance(
       expect(node.exits).toHaveLength(1);
     });
 
-    it('R4: asks first, and tells no exit', async () => {
+    itCan('stopPolitely')('R4: asks first, and tells no exit', async () => {
       await node.start('polite-1', fixture.programs.polite());
       await node.linesUntil('polite-1', (line) => line === 'ready');
       await node.runtime.stop('polite-1', 20_000);
@@ -299,33 +306,39 @@ export function runtimeConformance(
       expect(node.exits).toEqual([]);
     });
 
-    it('R7: tells on which ports a program does not listen yet, also of an adopted one', async () => {
-      const file = join(base, 'now');
-      const { request } = await node.start('web-1', fixture.programs.serveWhen(file));
-      const { ports } = request.assignment.spec;
-      const number = ports[0]?.containerPort ?? request.hostPorts.http;
-      expect(await node.runtime.closedPorts('web-1', ports)).toEqual([
-        expect.stringMatching(`^http \\(tcp/${number}\\b.*\\)$`),
-      ]);
-      await node.restart();
-      expect(await node.runtime.closedPorts('web-1', ports)).toHaveLength(1);
-      await writeFile(file, '');
-      await until(
-        'it listens',
-        async () => (await node.runtime.closedPorts('web-1', ports)).length === 0,
-      );
-      expect(await answers(request.hostPorts.http)).toBe(true);
-    });
+    itCan('listen')(
+      'R7: tells on which ports a program does not listen yet, also of an adopted one',
+      async () => {
+        const file = join(base, 'now');
+        const { request } = await node.start('web-1', fixture.programs.serveWhen(file));
+        const { ports } = request.assignment.spec;
+        const number = ports[0]?.containerPort ?? request.hostPorts.http;
+        expect(await node.runtime.closedPorts('web-1', ports)).toEqual([
+          expect.stringMatching(`^http \\(tcp/${number}\\b.*\\)$`),
+        ]);
+        await node.restart();
+        expect(await node.runtime.closedPorts('web-1', ports)).toHaveLength(1);
+        await writeFile(file, '');
+        await until(
+          'it listens',
+          async () => (await node.runtime.closedPorts('web-1', ports)).length === 0,
+        );
+        expect(await answers(request.hostPorts.http)).toBe(true);
+      },
+    );
 
-    it('R8: changes the files of a running instance, and sends it SIGHUP', async () => {
-      const { request } = await node.start('web-1', fixture.programs.printFile());
-      await node.linesUntil('web-1', (line) => line === 'one');
-      const { assignment } = request;
-      const files = assignment.spec.files.map((file) => ({ ...file, text: 'two' }));
-      await node.runtime.changeFiles({ ...assignment, spec: { ...assignment.spec, files } });
-      expect(await node.linesUntil('web-1', (line) => line === 'two')).toEqual(['one', 'two']);
-      expect(node.exits).toEqual([]);
-    });
+    itCan('receiveSignals')(
+      'R8: changes the files of a running instance, and sends it SIGHUP',
+      async () => {
+        const { request } = await node.start('web-1', fixture.programs.printFile());
+        await node.linesUntil('web-1', (line) => line === 'one');
+        const { assignment } = request;
+        const files = assignment.spec.files.map((file) => ({ ...file, text: 'two' }));
+        await node.runtime.changeFiles({ ...assignment, spec: { ...assignment.spec, files } });
+        expect(await node.linesUntil('web-1', (line) => line === 'two')).toEqual(['one', 'two']);
+        expect(node.exits).toEqual([]);
+      },
+    );
 
     it('R8: gives a program files and folders, whose sources it cannot change', async () => {
       const { files = [], ...program } = fixture.programs.printFile();
@@ -342,7 +355,8 @@ export function runtimeConformance(
       const { request } = await node.start('web-1', program, undefined, { artifacts });
       await node.linesUntil('web-1', (line) => line === 'one');
       const script = `echo two > ${path}; cat ${path}.folder/inner/file`;
-      expect((await node.execute(request, script)).lines.at(-1)).toContain('inside');
+      if (can('execute'))
+        expect((await node.execute(request, script)).lines.at(-1)).toContain('inside');
       expect(await readFile(source, 'utf8')).toBe('one\n');
     });
 
@@ -369,40 +383,48 @@ export function runtimeConformance(
 
       const { request } = await node.start('web-1', program, secretsOf('web-1', 'one'));
       await node.linesUntil('web-1', (line) => line === 'one');
-      await node.runtime.changeFiles(request.assignment, secretsOf('web-1', 'two'));
-      expect(await node.linesUntil('web-1', (line) => line === 'two')).toEqual(['one', 'two']);
+      if (can('receiveSignals')) {
+        await node.runtime.changeFiles(request.assignment, secretsOf('web-1', 'two'));
+        expect(await node.linesUntil('web-1', (line) => line === 'two')).toEqual(['one', 'two']);
+      }
       memory.keepOnly(new Set());
     });
 
-    it('R10: runs a command as the program runs, also in an adopted instance', async () => {
-      const program = fixture.programs.environment({ GREETING: 'a "b" $c' });
-      const { request } = await node.start('env-1', program);
-      await node.linesUntil('env-1', (line) => line === 'end');
-      await node.restart();
-      const { lines, exit } = await node.execute(request, 'env; echo err >&2; exit 3');
-      expect(exit).toEqual({ exitCode: 3, reason: 'exited with code 3' });
-      expect(lines).toEqual(expect.arrayContaining(['GREETING=a "b" $c', 'err']));
-      expect(lines.filter((line) => /^(TENDRIL_|PORT)/.test(line)).toSorted()).toEqual(
-        (await node.lines('env-1')).filter((line) => /^(TENDRIL_|PORT)/.test(line)).toSorted(),
-      );
-      expect(node.exits).toEqual([]);
-    });
+    itCan('execute')(
+      'R10: runs a command as the program runs, also in an adopted instance',
+      async () => {
+        const program = fixture.programs.environment({ GREETING: 'a "b" $c' });
+        const { request } = await node.start('env-1', program);
+        await node.linesUntil('env-1', (line) => line === 'end');
+        await node.restart();
+        const { lines, exit } = await node.execute(request, 'env; echo err >&2; exit 3');
+        expect(exit).toEqual({ exitCode: 3, reason: 'exited with code 3' });
+        expect(lines).toEqual(expect.arrayContaining(['GREETING=a "b" $c', 'err']));
+        expect(lines.filter((line) => /^(TENDRIL_|PORT)/.test(line)).toSorted()).toEqual(
+          (await node.lines('env-1')).filter((line) => /^(TENDRIL_|PORT)/.test(line)).toSorted(),
+        );
+        expect(node.exits).toEqual([]);
+      },
+    );
 
-    it('R10: kills all processes of an aborted command, and not the program', async () => {
-      const { request } = await node.start('tick-1', fixture.programs.tick());
-      const seconds = 1_000_000 + Math.floor(Math.random() * 1_000_000);
-      const script = `setsid sleep ${seconds} & sleep ${seconds} & echo ready; yes`;
-      const abort = new AbortController();
-      const { exit } = await node.executeUntilReady(request, script, abort.signal);
-      abort.abort();
-      expect((await exit).exitCode).not.toBe(0);
-      const left = `cat /proc/[0-9]*/cmdline 2>/dev/null | tr "\\0" " " | grep -c "[s]leep ${seconds}"`;
-      expect((await node.execute(request, left)).lines).toEqual(['0']);
-      const ticks = (await node.lines('tick-1')).length;
-      expectGapless(await node.linesUntil('tick-1', (line) => line === `tick ${ticks + 3}`));
-    });
+    itCan('execute')(
+      'R10: kills all processes of an aborted command, and not the program',
+      async () => {
+        const { request } = await node.start('tick-1', fixture.programs.tick());
+        const seconds = 1_000_000 + Math.floor(Math.random() * 1_000_000);
+        const script = `setsid sleep ${seconds} & sleep ${seconds} & echo ready; yes`;
+        const abort = new AbortController();
+        const { exit } = await node.executeUntilReady(request, script, abort.signal);
+        abort.abort();
+        expect((await exit).exitCode).not.toBe(0);
+        const left = `cat /proc/[0-9]*/cmdline 2>/dev/null | tr "\\0" " " | grep -c "[s]leep ${seconds}"`;
+        expect((await node.execute(request, left)).lines).toEqual(['0']);
+        const ticks = (await node.lines('tick-1')).length;
+        expectGapless(await node.linesUntil('tick-1', (line) => line === `tick ${ticks + 3}`));
+      },
+    );
 
-    it('R10: ends a command with its instance, and refuses others', async () => {
+    itCan('execute')('R10: ends a command with its instance, and refuses others', async () => {
       const { request } = await node.start('tick-1', fixture.programs.tick());
       const { signal } = new AbortController();
       const { exit } = await node.executeUntilReady(request, 'echo ready; sleep 1000', signal);
@@ -415,9 +437,10 @@ export function runtimeConformance(
       });
     });
 
-    debuggingCases(() => ({ node, programs: fixture.programs }));
+    if (can('execute')) debuggingCases(() => ({ node, programs: fixture.programs }));
+    refusalCases(name, () => fixture.programs);
 
-    it('R11: tells a process and its ports, also of an adopted instance', async () => {
+    itCan('listen')('R11: tells a process and its ports, also of an adopted instance', async () => {
       const { request } = await node.start('web-1', fixture.programs.serve());
       const { ports } = request.assignment.spec;
       const { runtime } = node;
@@ -436,25 +459,28 @@ export function runtimeConformance(
       expect(await node.runtime.listeningProcess('none-1', ports)).toBeNull();
     });
 
-    it('R14: gives the program and its commands the names of used services', async () => {
-      const clients: Client[] = [];
-      const network = {
-        hosts: { 'order-db': '127.77.1.2' },
-        admit: async (client: Client) => void clients.push(client),
-      };
-      const program = fixture.programs.tick();
-      const { request } = await node.start('tick-1', program, undefined, { network });
-      expect(clients.length).toBeGreaterThan(0);
-      await node.linesUntil('tick-1', (line) => line === 'tick 1');
-      await node.restart();
-      const found = await node.runtime.listeningProcess('tick-1', []);
-      const ofProgram = await readFile(`/proc/${found?.pid}/root/etc/hosts`, 'utf8');
-      const { lines } = await node.execute(request, 'cat /etc/hosts');
-      for (const hosts of [ofProgram, lines.join('\n')]) {
-        expect(/^127\.77\.1\.2\s+order-db$/m.test(hosts)).toBe(!fixture.sharesHosts);
-        expect(hosts).toMatch(/^127\.0\.0\.1\s+localhost/m);
-      }
-    });
+    itCan('connect', 'execute')(
+      'R14: gives the program and its commands the names of used services',
+      async () => {
+        const clients: Client[] = [];
+        const network = {
+          hosts: { 'order-db': '127.77.1.2' },
+          admit: async (client: Client) => void clients.push(client),
+        };
+        const program = fixture.programs.tick();
+        const { request } = await node.start('tick-1', program, undefined, { network });
+        expect(clients.length).toBeGreaterThan(0);
+        await node.linesUntil('tick-1', (line) => line === 'tick 1');
+        await node.restart();
+        const found = await node.runtime.listeningProcess('tick-1', []);
+        const ofProgram = await readFile(`/proc/${found?.pid}/root/etc/hosts`, 'utf8');
+        const { lines } = await node.execute(request, 'cat /etc/hosts');
+        for (const hosts of [ofProgram, lines.join('\n')]) {
+          expect(/^127\.77\.1\.2\s+order-db$/m.test(hosts)).toBe(!fixture.sharesHosts);
+          expect(hosts).toMatch(/^127\.0\.0\.1\s+localhost/m);
+        }
+      },
+    );
 
     it('R12: knows the exit code of what has a note, also if it ended meanwhile', async () => {
       const file = join(base, 'now');
@@ -489,29 +515,32 @@ export function runtimeConformance(
         await expect(read(path)).rejects.toMatchObject({ code: 'not_found' });
     });
 
-    it('R15: keeps a volume for the next instance, also while it runs on after a restart', async () => {
-      const folders = new FileVolumeFolders(`${node.directory}.volumes`);
-      const path = name === 'container' ? '/var/data' : 'var/data';
-      const program = { ...fixture.programs.tick(), volumes: [{ name: 'data', path }] };
-      const spec = serviceSpecSchema.parse(program);
-      for (const id of ['db-1', 'db-2']) {
-        const volumes = await folders.place({ id, service: 'sample', spec });
-        const { request } = await node.start(id, program, undefined, { volumes });
-        await node.linesUntil(id, (line) => line === 'tick 1');
-        await node.restart();
-        const script = `echo ${id} >> ${path}/log; mkdir -p ${path}/inner; cat ${path}/log`;
-        expect((await node.execute(request, script)).lines.at(-1)).toBe(id);
-        await node.runtime.remove(id);
-      }
-      const log = join(`${node.directory}.volumes`, 'sample/data/log');
-      expect(await readFile(log, 'utf8')).toBe('db-1\ndb-2\n');
-      await folders.remove('sample', 'data');
-      await expect(readFile(log)).rejects.toMatchObject({ code: 'ENOENT' });
-    });
+    itCan('useVolumes', 'execute')(
+      'R15: keeps a volume for the next instance, also while it runs on after a restart',
+      async () => {
+        const folders = new FileVolumeFolders(`${node.directory}.volumes`);
+        const path = name === 'container' ? '/var/data' : 'var/data';
+        const program = { ...fixture.programs.tick(), volumes: [{ name: 'data', path }] };
+        const spec = serviceSpecSchema.parse(program);
+        for (const id of ['db-1', 'db-2']) {
+          const volumes = await folders.place({ id, service: 'sample', spec });
+          const { request } = await node.start(id, program, undefined, { volumes });
+          await node.linesUntil(id, (line) => line === 'tick 1');
+          await node.restart();
+          const script = `echo ${id} >> ${path}/log; mkdir -p ${path}/inner; cat ${path}/log`;
+          expect((await node.execute(request, script)).lines.at(-1)).toBe(id);
+          await node.runtime.remove(id);
+        }
+        const log = join(`${node.directory}.volumes`, 'sample/data/log');
+        expect(await readFile(log, 'utf8')).toBe('db-1\ndb-2\n');
+        await folders.remove('sample', 'data');
+        await expect(readFile(log)).rejects.toMatchObject({ code: 'ENOENT' });
+      },
+    );
 
     it('removes a running instance without a trace', async () => {
-      const { endpoints } = await node.start('web-1', fixture.programs.serve());
-      await until('it answers', () => answers(endpoints[0]?.port));
+      await node.start('web-1', fixture.programs.tick());
+      await node.linesUntil('web-1', (line) => line === 'tick 1');
       expect(await fixture.leftovers(node.directory, node.uid, 'web-1')).not.toEqual([]);
       await node.runtime.remove('web-1');
       expect(await node.runtime.list()).toEqual([]);

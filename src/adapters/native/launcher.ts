@@ -25,7 +25,11 @@ export interface RunAs extends FileView {
   volumePath(source: string): string;
 }
 
-export const NATIVE_RUNTIMES = ['process', 'python'] as const satisfies readonly RuntimeName[];
+export const NATIVE_RUNTIMES = [
+  'process',
+  'python',
+  'javascript',
+] as const satisfies readonly RuntimeName[];
 
 /** Turns an assignment into a command. Each native runtime has its own launcher. */
 export interface Launcher {
@@ -34,4 +38,21 @@ export interface Launcher {
   detect(user: ServiceUser | null): Promise<Detection>;
   /** Rejects with a CodedError when the node cannot execute the command. */
   prepare(assignment: Assignment, runAs: RunAs): Promise<Launch>;
+}
+
+/** A launcher that loads its code at the first start, so that an idle node does not hold it. */
+export function lazyLauncher(
+  name: Launcher['name'],
+  detect: Launcher['detect'],
+  load: () => Promise<Launcher['prepare']>,
+): Launcher {
+  let loaded: ReturnType<typeof load> | null = null;
+  return {
+    name,
+    detect,
+    prepare: async (...request) => {
+      loaded ??= load();
+      return (await loaded)(...request);
+    },
+  };
 }

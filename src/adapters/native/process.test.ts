@@ -76,5 +76,13 @@ const fixture = (cgroups?: Cgroups, asked: { isolation?: 'none' } = {}): Runtime
 runtimeConformance('process', () => fixture());
 // isolation.test.ts always tests what differs without isolation.
 if (series(0, 1) === 1)
-  runtimeConformance('process, without isolation', () => fixture(undefined, { isolation: 'none' }));
-runtimeConformance('process, on a system without control groups', () => fixture(Cgroups.none()));
+  runtimeConformance(
+    'process',
+    () => fixture(undefined, { isolation: 'none' }),
+    ', without isolation',
+  );
+runtimeConformance(
+  'process',
+  () => fixture(Cgroups.none()),
+  ', on a system without control groups',
+);

@@ -1,7 +1,5 @@
 /** The runtime `python`: a script, which its spec carries, run by the node's Python 3. */
 import { execFile } from 'node:child_process';
-import { chmodSync, chownSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { assert } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -9,9 +7,9 @@ import type { Assignment } from '../../core/model/messages.ts';
 import type { Detection, Runtime } from '../../ports/runtime.ts';
 import { nodeMark, nodePath } from './environment.ts';
 import { findExecutable } from './executable.ts';
-import { fileFailure } from './io-errors.ts';
 import { detectProtection, wordsToBecome } from './isolation.ts';
 import type { Launch, Launcher, RunAs } from './launcher.ts';
+import { writeScript } from './script-file.ts';
 import { isInstanceId, probeUser, type ServiceUser } from './service-user.ts';
 import { type NativeComponents, type NativeInit, NativeRuntime } from './supervisor.ts';
 
@@ -55,24 +53,12 @@ export class PythonLauncher implements Launcher {
       : { available: true, detail: python.version };
   }
 
-  async prepare({ spec }: Assignment, { user, folders, hostPath }: RunAs): Promise<Launch> {
+  async prepare({ spec }: Assignment, runAs: RunAs): Promise<Launch> {
+    const { user, folders } = runAs;
     assert(spec.runtime === 'python', `${spec.runtime} at the python runtime`);
     const python = await this.#find(user !== null && isInstanceId(user.uid) ? probeUser() : user);
     if ('missing' in python) throw new CodedError('runtime_missing', python.missing);
-    const script = join(folders.own, FILE);
-    const file = hostPath(script);
-    try {
-      rmSync(file, { force: true });
-      writeFileSync(file, spec.script, { mode: 0o600 });
-      // Readable by its group. An owner could take a lease on it, for which the next start would
-      // wait.
-      if (user !== null) {
-        chownSync(file, process.getuid?.() ?? 0, user.gid);
-        chmodSync(file, 0o640);
-      }
-    } catch (error) {
-      throw fileFailure(error, file);
-    }
+    const script = writeScript(FILE, spec.script, runAs);
     // -u: output is not buffered, so nothing is lost when the script is killed.
     return {
       executable: python.executable,

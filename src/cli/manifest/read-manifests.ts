@@ -162,8 +162,8 @@ async function withScript(
   value: Record<string, unknown>,
 ): Promise<Complete> {
   const { spec } = value;
-  if (!isObject(spec) || spec.runtime !== 'python' || spec.scriptFile === undefined)
-    return ok(value);
+  if (!isObject(spec) || spec.scriptFile === undefined) return ok(value);
+  if (spec.runtime !== 'python' && spec.runtime !== 'javascript') return ok(value);
   const place = ['spec', 'scriptFile'];
   const { scriptFile, ...rest } = spec;
   if (rest.script !== undefined)

@@ -102,6 +102,7 @@ export function featuresFor(spec: ServiceSpec): readonly Feature[] {
   const isNew = isClosed || isOfTasks || startsDifferently(spec);
   if (blobs || isNew) features.push('tasks');
   if (hasNewContainerFields(spec) || blobs?.some(isImageArchive)) features.push('operations');
+  if (hasNewRuntime(spec)) features.push('runtimes');
   return features;
 }
 
@@ -119,6 +120,15 @@ const NEW_CONTAINER_FIELDS = [
 function hasNewContainerFields(spec: unknown): boolean {
   if (typeof spec !== 'object' || spec === null) return false;
   return NEW_CONTAINER_FIELDS.some((field) => Reflect.get(spec, field) !== undefined);
+}
+
+/** All releases know these. */
+const FIRST_RUNTIMES: readonly unknown[] = ['process', 'python', 'container'];
+
+/** `spec`: of a service or of any other resource, such as a task. */
+function hasNewRuntime(spec: unknown): boolean {
+  if (typeof spec !== 'object' || spec === null || !('runtime' in spec)) return false;
+  return !FIRST_RUNTIMES.includes(spec.runtime);
 }
 
 const FEATURE_OF_KIND: Readonly<Record<string, Feature>> = {
@@ -147,6 +157,7 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
   switch (request.type) {
     case 'applyResource': {
       const feature = FEATURE_OF_KIND[request.kind] ?? 'configs';
+      if (hasNewRuntime(request.spec)) return [feature, 'runtimes'];
       if (hasNewContainerFields(request.spec)) return [feature, 'operations'];
       return isForNodes(request.spec) ? [feature, FEATURE_OF_NODE_CONTENTS] : [feature];
     }
@@ -159,6 +170,7 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
     case 'wakeService':
       return ['users'];
     case 'submitRuns': {
+      if (request.works.some(({ program }) => hasNewRuntime(program))) return ['tasks', 'runtimes'];
       const isNew = request.works.some(({ program }) => hasNewContainerFields(program));
       return isNew ? ['tasks', 'operations'] : ['tasks'];
     }

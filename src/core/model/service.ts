@@ -24,6 +24,7 @@ import { labelsSchema } from './labels.ts';
 import { nearnessSchema } from './nearness.ts';
 import { objectUseSchema } from './object.ts';
 import { publishSchema } from './publish.ts';
+import { checkAbilities, DEFAULT_STOP_GRACE_MS } from './runtime-abilities.ts';
 import { findSharedFolder, type UsedSecrets } from './secrets.ts';
 import { checkUserPorts, selfOrganisingSchema } from './self-organising.ts';
 import { explainMisspelt } from './templates.ts';
@@ -232,7 +233,7 @@ const common = {
   /** The service runs near its users, and ends without them. `replicas` is the first number. */
   selfOrganising: z.optional(selfOrganisingSchema),
   /** The time between SIGTERM and SIGKILL when an instance is stopped. */
-  stopGrace: z._default(durationSchema, 10_000),
+  stopGrace: z._default(durationSchema, DEFAULT_STOP_GRACE_MS),
 };
 
 /** The fields of runtimes without containers. */
@@ -257,8 +258,8 @@ const processSpec = z.strictObject({
   ...common,
 });
 
-const pythonSpec = z.strictObject({
-  runtime: z.literal('python'),
+const scriptSpec = z.strictObject({
+  runtime: z.literal(['python', 'javascript']),
   /** The text of the script. In a manifest, `scriptFile` can name a file, which the CLI reads. */
   script: z.string().check(z.minLength(1), z.maxLength(limits.scriptBytes)),
   args: z._default(words, []),
@@ -290,7 +291,7 @@ const containerSpec = z.strictObject({
   ...common,
 });
 
-const specs = [processSpec, pythonSpec, containerSpec] as const;
+const specs = [processSpec, scriptSpec, containerSpec] as const;
 const runtimes = specs.flatMap(({ shape }) => shape.runtime.def.values);
 
 export const serviceSpecSchema = z
@@ -345,6 +346,7 @@ export function pathOfNul(value: unknown): (string | number)[] | null {
 const declaredSpecSchema = serviceSpecSchema.check((context) => {
   const refuse = (path: (string | number)[], message: string) =>
     context.issues.push({ code: 'custom', path, message, input: context.value });
+  context.issues.push(...checkAbilities(context.value));
   const path = pathOfNul(context.value);
   if (path !== null) refuse(path, 'has a NUL character, which no program can be given');
   const { env, files } = context.value;

@@ -4,6 +4,7 @@
  */
 import * as z from 'zod/mini';
 import { limits } from '../base/limits.ts';
+import { checkAbilities } from './runtime-abilities.ts';
 import { VARIABLE_PATTERN } from './secrets.ts';
 import { nameSchema, serviceSpecSchema } from './service.ts';
 import { type TaskWork, taskRulesSchema } from './task-messages.ts';
@@ -33,11 +34,11 @@ const OF_SERVICES = {
   health: true,
   selfOrganising: true,
 } as const;
-const [processSpec, pythonSpec, containerSpec] = serviceSpecSchema.def.options;
+const [processSpec, scriptSpec, containerSpec] = serviceSpecSchema.def.options;
 
 export const taskSpecSchema = z.discriminatedUnion('runtime', [
   z.extend(z.omit(processSpec, OF_SERVICES), taskRulesSchema.shape),
-  z.extend(z.omit(pythonSpec, OF_SERVICES), taskRulesSchema.shape),
+  z.extend(z.omit(scriptSpec, OF_SERVICES), taskRulesSchema.shape),
   z.extend(z.omit(containerSpec, OF_SERVICES), taskRulesSchema.shape),
 ]);
 export type TaskSpec = z.output<typeof taskSpecSchema>;
@@ -87,7 +88,8 @@ export function workOf(spec: TaskSpec | DeclaredTask): TaskWork {
 /** Applies the rules between the fields of a program, so that `workOf` cannot throw later. */
 export function checkProgram(context: z.core.ParsePayload<TaskSpec | DeclaredTask>): void {
   if (context.issues.length > 0) return;
-  const { error } = serviceSpecSchema.safeParse(partsOf(context.value).program);
+  const { data, error } = serviceSpecSchema.safeParse(partsOf(context.value).program);
+  if (data) context.issues.push(...checkAbilities(data));
   for (const { message, path } of error?.issues ?? [])
     context.issues.push({ code: 'custom', input: context.value, message, path });
 }

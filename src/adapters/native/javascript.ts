@@ -1,0 +1,24 @@
+/** The runtime `javascript`: an ES module, which its spec carries, run by tendril's own Node. */
+import { assert } from '../../core/base/assert.ts';
+import { linkInWorkFolder } from './instance-files.ts';
+import type { Launcher } from './launcher.ts';
+import { OwnNode } from './own-node.ts';
+import { writeScript } from './script-file.ts';
+
+const FILE = '.main.mjs';
+
+export function prepareJavaScript(node = new OwnNode()): Launcher['prepare'] {
+  return async ({ spec }, runAs) => {
+    assert(spec.runtime === 'javascript', `${spec.runtime} at the javascript runtime`);
+    const { folders, hostPath, user } = runAs;
+    const script = writeScript(FILE, spec.script, runAs);
+    // Node resolves imports from the place of this link, so the module finds the files and the
+    // artifacts of its service.
+    linkInWorkFolder(hostPath(folders.work), FILE, script, user);
+    return {
+      executable: await node.pathFor(runAs),
+      args: ['--preserve-symlinks-main', FILE, ...spec.args],
+      workingDir: folders.work,
+    };
+  };
+}

@@ -1,0 +1,79 @@
+/**
+ * What each runtime cannot do (ADR 0037). `apply` refuses a spec that asks for it, and names the
+ * alternative. The conformance suite and docs/runtimes.md follow the same table.
+ */
+import type * as z from 'zod/mini';
+import type { RuntimeName } from './service.ts';
+
+/** Each text completes "runtime X cannot". */
+export const ABILITIES = {
+  listen: 'listen on a port',
+  connect: 'connect to other services',
+  useObjects: 'use objects while it runs',
+  stopPolitely: 'be asked to stop',
+  receiveSignals: 'receive signals',
+  execute: 'run commands beside its program',
+  useVolumes: 'use volumes',
+} as const;
+export type Ability = keyof typeof ABILITIES;
+
+/** For each ability that a runtime lacks: what the user can do instead. */
+const INABILITIES: Readonly<Record<RuntimeName, Partial<Record<Ability, string>>>> = {
+  process: {},
+  python: {},
+  javascript: {},
+  container: {},
+};
+
+export function isAble(runtime: RuntimeName, ability: Ability): boolean {
+  return INABILITIES[runtime][ability] === undefined;
+}
+
+/** The refusal for a person to read; null if the runtime has the ability. */
+export function explainInability(runtime: RuntimeName, ability: Ability): string | null {
+  const alternative = INABILITIES[runtime][ability];
+  if (alternative === undefined) return null;
+  return `runtime ${runtime} cannot ${ABILITIES[ability]}; ${alternative}`;
+}
+
+export const DEFAULT_STOP_GRACE_MS = 10_000;
+
+type Changing = readonly { readonly onChange: string }[];
+
+interface SpecWithNeeds {
+  readonly runtime: RuntimeName;
+  readonly ports: readonly unknown[];
+  readonly uses: readonly unknown[];
+  readonly objects: readonly unknown[];
+  readonly volumes: readonly unknown[];
+  readonly configs: Changing;
+  readonly secrets: Changing;
+  readonly files: Changing;
+  readonly health: Readonly<Record<string, { readonly command?: unknown } | undefined>>;
+  readonly stopGrace: number;
+}
+
+/** An ability, and the path of the field that asks for it. */
+type Need = readonly [Ability, ...(string | number)[]];
+
+function* needsOf(spec: SpecWithNeeds): Generator<Need> {
+  if (spec.ports.length > 0) yield ['listen', 'ports'];
+  if (spec.uses.length > 0) yield ['connect', 'uses'];
+  if (spec.objects.length > 0) yield ['useObjects', 'objects'];
+  if (spec.volumes.length > 0) yield ['useVolumes', 'volumes'];
+  // Every spec has the default, so only another time is a request.
+  if (![0, DEFAULT_STOP_GRACE_MS].includes(spec.stopGrace)) yield ['stopPolitely', 'stopGrace'];
+  for (const field of ['configs', 'secrets', 'files'] as const)
+    for (const [at, { onChange }] of spec[field].entries())
+      if (onChange === 'signal') yield ['receiveSignals', field, at, 'onChange'];
+  for (const [kind, check] of Object.entries(spec.health))
+    if (check?.command !== undefined) yield ['execute', 'health', kind, 'command'];
+}
+
+/** Finds the fields that ask for something that the runtime cannot do. */
+export function checkAbilities(spec: SpecWithNeeds): z.core.$ZodRawIssue[] {
+  return [...needsOf(spec)].flatMap(([ability, ...path]) => {
+    const message = explainInability(spec.runtime, ability);
+    return message === null ? [] : { code: 'custom', input: spec, path, message };
+  });
+}

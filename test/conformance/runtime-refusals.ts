@@ -1,0 +1,29 @@
+/** The part of the suite in runtime.ts about what a runtime cannot do (ADR 0037). */
+import { expect, it } from 'vitest';
+import { ABILITIES, type Ability, isAble } from '../../src/core/model/runtime-abilities.ts';
+import { API_VERSION, type RuntimeName, serviceSchema } from '../../src/core/model/service.ts';
+import type { Programs } from './runtime-node.ts';
+
+/** Fields of a spec that ask for each ability. */
+const REQUESTS: Readonly<Record<Ability, object>> = {
+  listen: { ports: [{}] },
+  connect: { uses: [{ service: 'db' }] },
+  useObjects: { objects: [{ keys: 'frames/*' }] },
+  stopPolitely: { stopGrace: '30s' },
+  receiveSignals: { files: [{ path: 'a', text: '', onChange: 'signal' }] },
+  execute: { health: { liveness: { command: ['true'] } } },
+  useVolumes: { volumes: [{ name: 'data', path: 'data' }] },
+};
+
+export function refusalCases(runtime: RuntimeName, programs: () => Programs): void {
+  for (const ability of Object.keys(REQUESTS) as Ability[]) {
+    if (isAble(runtime, ability)) continue;
+    it(`refuses a service that needs to ${ABILITIES[ability]}, with the alternative`, () => {
+      const spec = { ...programs().tick(), ...REQUESTS[ability] };
+      const service = { apiVersion: API_VERSION, kind: 'Service', metadata: { name: 'a' }, spec };
+      expect(serviceSchema.safeParse(service).error?.issues.map(({ message }) => message)).toEqual([
+        expect.stringMatching(`^runtime ${runtime} cannot ${ABILITIES[ability]}; \\w+`),
+      ]);
+    });
+  }
+}
