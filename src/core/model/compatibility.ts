@@ -65,7 +65,7 @@ function rebuild(schema: Schema): Schema {
 function changed(schema: Schema, changes: object): Schema {
   const { def } = schema._zod;
   const checks = (def.checks ?? []).filter((check) => !manifestChecks.has(check));
-  return z.core.clone(schema, { ...def, ...changes, checks });
+  return z.clone(schema, { ...def, ...changes, checks });
 }
 
 /** Returns the parsed `value` without the fields that parsing it again would add. */
