@@ -1,37 +1,11 @@
 /** Formats decision records: as a table, or one record with its candidates. */
-import type {
-  ChainVerdict,
-  DecisionCause,
-  DecisionRecord,
-  RejectionReason,
-} from '../core/model/decisions.ts';
+import type { CandidateFacts, ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
 import { readableBytes, readableCpu, readablePercent } from './output/amounts.ts';
 import { type CellContext, type Column, gridOf } from './output/columns.ts';
 import { type Field, formatFields } from './output/fields.ts';
 import { formatTable } from './output/table.ts';
 import { printable } from './shell.ts';
-
-const CAUSES: Readonly<Record<DecisionCause, string>> = {
-  create: 'the service needed another instance',
-  replace: 'the replaced instance was lost',
-  migrate: 'the replaced instance had to move',
-  update: 'the replaced instance had an older spec',
-  refused: 'the first choice refused the instance',
-  latency: 'users had long round trips',
-  overload: 'an instance was overloaded',
-  demand: 'a user asked for the service, which had no instance',
-};
-
-const REJECTIONS: Readonly<Record<RejectionReason, string>> = {
-  not_connected: 'not connected',
-  cordoned: 'cordoned',
-  excluded: 'refused it before, or had to be left',
-  host_port: 'with the host port in use',
-  not_named: 'not the requested node or cluster',
-  no_nodes: 'without nodes',
-  resources: 'with too few free resources',
-  unsuitable: 'that do not meet the requirements',
-};
+import { CAUSES, othersOf, whyOf } from './texts/decisions.ts';
 
 /** In UTC, to compare records of different machines. */
 function timeOf(ms: number): string {
@@ -82,11 +56,7 @@ export function formatDecision(record: DecisionRecord, context: CellContext): st
     : head;
 }
 
-type PlacementFactsOf = NonNullable<DecisionRecord['seen']>;
-
-const candidateColumns = ({
-  choice,
-}: DecisionRecord): readonly Column<PlacementFactsOf['candidates'][number]>[] => [
+const candidateColumns = ({ choice }: DecisionRecord): readonly Column<CandidateFacts>[] => [
   {
     head: 'CANDIDATE',
     cell: ({ name }) => (name === choice ? { text: name, tone: 'place' } : name),
@@ -96,31 +66,6 @@ const candidateColumns = ({
   { head: 'CPU FREE', cell: ({ cpuMilli }) => readableCpu(cpuMilli) },
   { head: 'MEMORY FREE', cell: ({ memoryBytes }) => readableBytes(memoryBytes) },
 ];
-
-function whyOf(
-  { choice }: DecisionRecord,
-  { policy, candidates, others }: PlacementFactsOf,
-): string {
-  const able = candidates.length + others;
-  if (able === 1) return `the only suitable candidate (policy ${policy})`;
-  const [best, second] = candidates;
-  const tie =
-    best?.name === choice && second?.score === best.score
-      ? ', chosen at random from equal scores'
-      : '';
-  return `the best of ${able} suitable candidates by policy ${policy}${tie}`;
-}
-
-function othersOf({ others, rejected }: PlacementFactsOf): string {
-  const byCount = Object.entries(rejected).sort(([, a], [, b]) => b - a);
-  const parts = byCount.map(
-    ([reason, count]) => `${count} ${REJECTIONS[reason as RejectionReason] ?? reason}`,
-  );
-  return [
-    ...(others > 0 ? [`${others} more were suitable.\n`] : []),
-    ...(parts.length > 0 ? [`Rejected: ${parts.join(', ')}.\n`] : []),
-  ].join('');
-}
 
 export function formatVerdict(
   { records, anchor, tip, problem }: ChainVerdict,

@@ -24,6 +24,7 @@ import { type Field, formatFields, indent } from './output/fields.ts';
 import { toneOf } from './output/painter.ts';
 import { formatTable } from './output/table.ts';
 import { printable } from './shell.ts';
+import { isOfService } from './texts/services.ts';
 import { userSections } from './user-sections.ts';
 import { writtenSpec, writtenSpecOf } from './written-service.ts';
 
@@ -77,17 +78,6 @@ export async function describeService(
       .map((instance) => refusals(instance, context)),
     eventSection(events, new Set(subjects), context),
   ].join('');
-}
-
-/** Instances that are gone count: their last events say why they have ended. */
-function isOfService(subject: string, service: string): boolean {
-  const instances = service.startsWith('parent:')
-    ? `instance/${service.slice('parent:'.length)}.`
-    : `instance/${service}-`;
-  return (
-    subject === `service/${service}` ||
-    (subject.startsWith(instances) && /^\d+$/.test(subject.slice(instances.length)))
-  );
 }
 
 /** For kinds without their own format. */

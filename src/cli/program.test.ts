@@ -2,7 +2,6 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { consequenceOf } from './commands/apply.ts';
 import { CliRig } from './testing/cli-rig.ts';
 import {
   childView,
@@ -13,6 +12,7 @@ import {
   tokenView,
   waitingInstance,
 } from './testing/views.ts';
+import { consequenceOf } from './texts/consequence.ts';
 
 let rig: CliRig;
 beforeEach(async () => {

@@ -1,7 +1,8 @@
 /** Prints an error: the problem, a line for each detail, and a hint. */
-import { CodedError, type ErrorDetail } from '../core/model/errors.ts';
+import { CodedError } from '../core/model/errors.ts';
 import { painter } from './output/painter.ts';
 import { printable, type Shell, wantsColour } from './shell.ts';
+import { formatDetail } from './texts/error-details.ts';
 
 /** `help`: the command that explains the usage, as the hint for an invalid request. */
 export function reportError(shell: Shell, error: unknown, help: string): void {
@@ -39,13 +40,4 @@ function pointsToDetails(error: CodedError): boolean {
     error.details.length > 0 &&
     (error.hint.startsWith('See the details') || error.code === 'impossible')
   );
-}
-
-/** `web.yaml:7:5: spec.resources.cpu: ...`, the format of compilers. */
-export function formatDetail(detail: ErrorDetail): string {
-  const place =
-    detail.file === undefined
-      ? ''
-      : `${[detail.file, detail.line, detail.column].filter((part) => part !== undefined).join(':')}: `;
-  return `${place}${detail.field === '' ? '' : `${detail.field}: `}${detail.message}`;
 }

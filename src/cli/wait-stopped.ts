@@ -11,6 +11,7 @@ import { followFor } from './api/follow.ts';
 import { HintedError } from './hinted-error.ts';
 import { showProgress, type WaitStatus } from './output/progress.ts';
 import { printable, type Shell } from './shell.ts';
+import { whyBound } from './texts/services.ts';
 
 /** What the watch has shown so far, by name. */
 interface Watched {
@@ -95,14 +96,6 @@ export async function nameBound(
     const bond = view ? whyBound(view, kind, name) : null;
     if (bond !== null) shell.stdout.write(printable(`instance/${id} cannot leave: ${bond}\n`));
   }
-}
-
-/** Why a drain cannot move an instance of this service from `child`. Null: it can. */
-function whyBound({ spec }: ServiceView, kind: ChildKind, child: string): string | null {
-  // An instance for each node or site is stopped, not moved.
-  if (typeof spec.replicas !== 'number') return null;
-  if (spec.volumes.length > 0) return `${child} has its volumes`;
-  return spec.placement[kind] === child ? `its service has placement.${kind}: ${child}` : null;
 }
 
 function leaving(instance: InstanceView, kind: ChildKind, watched: Watched): Remainder {

@@ -1,13 +1,9 @@
 /** `tendril apply -f FILE` */
 import type { Command } from 'commander';
 import type { ApplyResult } from '../../api/schemas.ts';
-import { limits } from '../../core/base/limits.ts';
-import type { Resource } from '../../core/kinds/kind.ts';
-import { KINDS } from '../../core/kinds/registry.ts';
-import { CodedError } from '../../core/model/errors.ts';
-import type { ApiClient } from '../api/api-client.ts';
 import { withClient } from '../connect.ts';
 import { referenceTo } from '../kinds.ts';
+import { applyAll, refuse } from '../manifest/apply-all.ts';
 import {
   addExamples,
   addOutputOption,
@@ -18,6 +14,7 @@ import {
 } from '../options.ts';
 import { painter } from '../output/painter.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
+import { consequenceOf } from '../texts/consequence.ts';
 
 interface ApplyFlags extends WaitFlags {
   readonly filename: readonly string[];
@@ -72,34 +69,6 @@ export function register(program: Command, shell: Shell): void {
   });
 }
 
-/** Sends several requests if the resources are too large for one. */
-export async function applyAll(
-  client: ApiClient,
-  resources: readonly Resource[],
-  dryRun: boolean,
-): Promise<ApplyResult[]> {
-  const results: ApplyResult[] = [];
-  let batch: Resource[] = [];
-  let bytes = 0;
-  // Kinds that other kinds use come first, also across several requests.
-  for (const resource of KINDS.flatMap(({ kind }) =>
-    resources.filter((one) => one.kind === kind),
-  )) {
-    const size = Buffer.byteLength(JSON.stringify(resource)) + 1;
-    if (batch.length > 0 && bytes + size > limits.requestBodyBytes - ENVELOPE_BYTES) {
-      results.push(...(await client.apply(batch, { dryRun })));
-      batch = [];
-      bytes = 0;
-    }
-    batch.push(resource);
-    bytes += size;
-  }
-  if (batch.length > 0) results.push(...(await client.apply(batch, { dryRun })));
-  return results;
-}
-
-const ENVELOPE_BYTES = 64;
-
 function report(
   shell: Shell,
   results: readonly ApplyResult[],
@@ -123,49 +92,4 @@ function report(
     if (result.warning)
       shell.stderr.write(`warning: ${referenceTo(result)}: ${printable(result.warning)}\n`);
   }
-}
-
-/** The effect of a change on running instances, from the answer to a dry run. */
-export function consequenceOf({ replaces = [], rewrites = [], signals = [] }: ApplyResult): string {
-  const consequences = [
-    ...(replaces.length > 0 ? [`replaces ${replaces.join(', ')}`] : []),
-    ...(rewrites.length > 0 ? [`changes the files of ${rewrites.join(', ')}`] : []),
-    ...(signals.length > 0 ? [`changes the files of ${signals.join(', ')} and sends SIGHUP`] : []),
-  ];
-  return consequences.join('; ') || 'replaces no instance';
-}
-
-/** Throws an error with the details of all refused resources and their files. */
-export function refuse(
-  results: readonly ApplyResult[],
-  manifests: readonly {
-    readonly resource: Resource;
-    readonly file: string;
-    readonly line: number;
-  }[],
-): void {
-  const refused = results.flatMap((result) =>
-    result.effect === 'refused' && result.error
-      ? [{ kind: result.kind, name: result.name, error: result.error }]
-      : [],
-  );
-  const [first] = refused;
-  if (!first) return;
-  const details = refused.flatMap(({ kind, name, error }) => {
-    const manifest = manifests.find(
-      ({ resource }) => resource.kind === kind && resource.metadata.name === name,
-    );
-    const place = manifest ? { file: manifest.file, line: manifest.line } : {};
-    const own = error.details.length > 0 ? error.details : [{ field: '', message: error.message }];
-    return own.map((detail) => ({
-      ...detail,
-      ...place,
-      field: detail.field ? `${name}: ${detail.field}` : name,
-    }));
-  });
-  throw new CodedError(
-    first.error.code,
-    refused.map(({ kind, name }) => `${kind.toLowerCase()}/${name}`).join(', '),
-    details,
-  );
 }

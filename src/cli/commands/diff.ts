@@ -5,12 +5,12 @@ import { CodedError } from '../../core/model/errors.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { referenceTo } from '../kinds.ts';
+import { applyAll, refuse } from '../manifest/apply-all.ts';
+import { comparableManifest } from '../manifest/comparable-manifest.ts';
 import { addExamples, FILES, fileOption } from '../options.ts';
-import { formatYaml } from '../output/document.ts';
 import { type Painter, painter } from '../output/painter.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
-import { type ManifestService, writtenResource } from '../written-service.ts';
-import { applyAll, consequenceOf, refuse } from './apply.ts';
+import { consequenceOf } from '../texts/consequence.ts';
 
 export function register(program: Command, shell: Shell): void {
   const command = program
@@ -46,35 +46,13 @@ export function register(program: Command, shell: Shell): void {
           'this version of the orchestrator does not support diff',
         );
       differs = true;
-      const then = before
-        ? formatYaml(writtenResource(result.kind, name, withSortedNames(before)))
-        : '';
-      const now = formatYaml(writtenResource(result.kind, name, withSortedNames(after)));
+      const then = before ? comparableManifest(result.kind, name, before) : '';
+      const now = comparableManifest(result.kind, name, after);
       shell.stdout.write(formatDiff(paint, referenceTo(result), then, now));
       if (before) shell.stdout.write(`${referenceTo(result)}: ${consequenceOf(result)}\n`);
     }
     if (differs) throw new Exit('failed');
   });
-}
-
-/** Maps with names that the user chooses. Their order has no meaning, so it must not differ. */
-const NAMED_BY_USER = ['env', 'labels', 'data'];
-
-function withSortedNames({ labels, spec }: ManifestService): ManifestService {
-  return { labels: sorted(labels), spec: sortedWithin(spec) };
-}
-
-function sortedWithin(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-  const entries = Object.entries(value).map(([name, inner]) => [
-    name,
-    NAMED_BY_USER.includes(name) ? sorted(inner) : sortedWithin(inner),
-  ]);
-  return Object.fromEntries(entries);
-}
-
-function sorted<T>(record: Readonly<Record<string, T>>): Record<string, T> {
-  return Object.fromEntries(Object.entries(record).toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 export function formatDiff(paint: Painter, name: string, before: string, after: string): string {

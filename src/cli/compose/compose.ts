@@ -16,9 +16,8 @@ import { checkVolumes } from './volumes.ts';
 export interface ComposeContext {
   readonly variables: Variables;
   readonly files: FileTexts;
-  /** The folder of the file. */
-  readonly directory: string;
-  readonly home: string;
+  /** Of a path in the file. Null: the folder of the file is not known. */
+  readonly absolutePathOf: (path: string) => string | null;
 }
 
 export interface ConvertedResource {

@@ -2,7 +2,6 @@
  * The secrets and configs of a Compose file. There, each is one file. A Secret or a Config of
  * Tendril is a folder, so each gets one value with the name of the file.
  */
-import { posix } from 'node:path';
 import { toName } from '../../core/base/ids.ts';
 import { escapeTemplates } from '../../core/model/templates.ts';
 import type { Variables } from './interpolate.ts';
@@ -32,6 +31,15 @@ const FOLDERS: Readonly<Record<ContentsSection, string>> = {
   secrets: '/run/secrets',
   configs: '/',
 };
+
+/** The names in the absolute path, without `.` and `..`. A browser has no `node:path`. */
+function partsOfPath(folder: string, path: string): string[] {
+  const parts: string[] = [];
+  for (const part of (path.startsWith('/') ? path : `${folder}/${path}`).split('/'))
+    if (part === '..') parts.pop();
+    else if (part !== '' && part !== '.') parts.push(part);
+  return parts;
+}
 
 export class ContentsReader {
   readonly #place: Place;
@@ -67,11 +75,12 @@ export class ContentsReader {
         typeof grant === 'string' ? { source: grant } : grant;
       if ((mode ?? uid ?? gid) !== undefined)
         at.note('uid, gid and mode have no effect: all users of the container can read the file');
-      const path = posix.resolve(FOLDERS[section], target ?? source);
-      const folder = posix.dirname(path);
+      const parts = partsOfPath(FOLDERS[section], target ?? source);
+      const file = parts.pop() ?? '';
+      const folder = `/${parts.join('/')}`;
       if (section === 'secrets' && folder !== FOLDERS.secrets)
         at.note(`hides what the image has in ${folder}`);
-      const name = this.#declare(section, source, posix.basename(path), at);
+      const name = this.#declare(section, source, file, at);
       return name === null ? [] : { name, folder };
     });
   }

@@ -1,5 +1,4 @@
 /** The files, mounts and volumes of a service, from `volumes`. */
-import { isAbsolute, join, resolve } from 'node:path';
 import { toName } from '../../core/base/ids.ts';
 import { escapeTemplates } from '../../core/model/templates.ts';
 import { type MemoryFolder, memoryFolderOf } from './host-access.ts';
@@ -21,9 +20,8 @@ export interface DeclaredStorage {
 }
 
 export interface VolumeContext {
-  /** The folder of the Compose file, to which relative paths refer. */
-  readonly directory: string;
-  readonly home: string;
+  /** Of a path in the Compose file. Null: the folder of the file is not known. */
+  readonly absolutePathOf: (path: string) => string | null;
   /** The volumes at the top of the file. */
   readonly declared: ReadonlySet<string>;
   readonly files: FileTexts;
@@ -112,9 +110,13 @@ function longForm(volume: string | LongVolume): LongVolume | { readonly problem:
   return { type: isPath ? 'bind' : 'volume', source, target, read_only: words.includes('ro') };
 }
 
-function onNode(source: string, place: Place, { directory, home }: VolumeContext): string {
-  if (isAbsolute(source)) return source;
-  const path = source.startsWith('~') ? join(home, source.slice(1)) : resolve(directory, source);
+function onNode(source: string, place: Place, { absolutePathOf }: VolumeContext): string {
+  if (source.startsWith('/')) return source;
+  const path = absolutePathOf(source);
+  if (path === null) {
+    place.refuse(`${source} is a local path: write an absolute path, or use tendril apply -f`);
+    return `/${source}`;
+  }
   place.note(
     `is ${path} on the node, where it must exist; only a text file with :ro is sent along`,
   );

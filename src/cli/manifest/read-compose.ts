@@ -1,12 +1,10 @@
 /** Reads a Docker Compose file, with the files that it names. */
-import { stat } from 'node:fs/promises';
-import { resolve } from 'node:path';
 import { limits } from '../../core/base/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
 import { kindNamed } from '../../core/kinds/registry.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
-import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
+import type { ErrorDetail } from '../../core/model/errors.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
 import { type ConvertedResource, convertCompose } from '../compose/compose.ts';
 import { parseEnvFile } from '../compose/env-file.ts';
@@ -14,9 +12,7 @@ import { InterpolationError, type Variables } from '../compose/interpolate.ts';
 import { filesNamedBy, type NamedFile } from '../compose/named-files.ts';
 import { parseCompose } from '../compose/parse-compose.ts';
 import { type ComposeFinding, ComposeFindings, Place } from '../compose/place.ts';
-import { formatDetail } from '../report-error.ts';
-import { printable, type Shell } from '../shell.ts';
-import { decode, type ManifestSource, readFileBounded } from './sources.ts';
+import type { LocalFiles, ManifestSource } from './manifest-source.ts';
 import type { YamlDocument } from './yaml-documents.ts';
 
 export interface PlacedResource {
@@ -26,23 +22,22 @@ export interface PlacedResource {
   readonly place: Omit<ErrorDetail, 'message'>;
 }
 
-/** Writes what has no effect to `stderr`. */
+/** `onNote` gets each field that has no effect. */
 export async function readCompose(
-  shell: Pick<Shell, 'env' | 'home' | 'stderr'>,
   source: ManifestSource,
   document: YamlDocument & { readonly value: Record<string, unknown> },
+  onNote: (note: ErrorDetail) => void,
 ): Promise<Result<PlacedResource[], readonly ErrorDetail[]>> {
   const findings = new ComposeFindings();
   const place = new Place(findings);
-  const { directory } = source;
-  const variables = await readVariables(shell.env, directory, place);
+  const variables = await readVariables(source, place);
   const file = parseCompose(document.value, variables, place);
   const files = new Map<string, string>();
   for (const named of filesNamedBy(file, place)) {
-    const text = await readText(directory, named);
+    const text = await readText(source.files, named);
     if (text !== null) files.set(named.path, text);
   }
-  const context = { directory, files, home: shell.home, variables };
+  const context = { absolutePathOf: source.files.absolutePathOf, files, variables };
   const resources = convertCompose(file, place, context).flatMap((converted) => {
     const resource = checked(converted);
     if (resource === null) return [];
@@ -52,8 +47,7 @@ export async function readCompose(
   });
   const { notes, problems } = findings;
   if (problems.length > 0) return refused(inOrder(problems, source, document));
-  for (const note of inOrder(notes, source, document))
-    shell.stderr.write(`note: ${printable(formatDetail(note))}\n`);
+  for (const note of inOrder(notes, source, document)) onNote(note);
   return ok(resources);
 }
 
@@ -72,8 +66,11 @@ function inOrder(
 }
 
 /** The variables of the user count more than those in `.env` beside the file. */
-async function readVariables(env: Variables, directory: string, place: Place): Promise<Variables> {
-  const text = await readText(directory, { path: '.env', place, need: 'ifPresent' });
+async function readVariables(
+  { files, variables: env }: ManifestSource,
+  place: Place,
+): Promise<Variables> {
+  const text = await readText(files, { path: '.env', place, need: 'ifPresent' });
   try {
     return { ...parseEnvFile(text ?? '', env), ...env };
   } catch (error) {
@@ -85,21 +82,16 @@ async function readVariables(env: Variables, directory: string, place: Place): P
 
 /** Null: there is none. */
 async function readText(
-  directory: string,
+  files: LocalFiles,
   { need, path, place }: NamedFile,
 ): Promise<string | null> {
-  const absolute = resolve(directory, path);
-  const found = await stat(absolute).catch(() => null);
-  if (found === null && need !== 'always') return null;
-  if (found?.isFile() === false && need === 'ifText') return null;
-  try {
-    const text = decode(path, await readFileBounded(absolute, path, limits.configBytes));
-    return need === 'ifText' && text.includes('\0') ? null : text;
-  } catch (error) {
-    if (!(error instanceof CodedError)) throw error;
-    if (need !== 'ifText') place.refuse(`${path} ${error.details[0]?.message ?? error.message}`);
-    return null;
-  }
+  const type = await files.typeOf(path);
+  if (type === null && need !== 'always') return null;
+  if (type === 'other' && need === 'ifText') return null;
+  const text = await files.readText(path, limits.configBytes);
+  if (text.ok) return need === 'ifText' && text.value.includes('\0') ? null : text.value;
+  if (need !== 'ifText') place.refuse(`${path} ${text.error}`);
+  return null;
 }
 
 function checked({ placeOf, value }: ConvertedResource): Resource | null {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CodedError } from '../../core/model/errors.ts';
-import { formatDetail } from '../report-error.ts';
+import { formatDetail } from '../texts/error-details.ts';
 import { readManifests } from './read-manifests.ts';
 
 let directory = '';

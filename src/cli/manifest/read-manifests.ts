@@ -1,34 +1,19 @@
-/** Reads and checks the files of `-f`. Each error has a file, a line, a column and a field. */
-import { isAbsolute, join } from 'node:path';
+/** Reads the files of `-f`: a file, the files of a directory, or `-` for standard input. */
+import { open, readdir, stat } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import type { Readable } from 'node:stream';
 import { limits } from '../../core/base/limits.ts';
-import { ok, type Result, refused } from '../../core/base/result.ts';
-import type { Resource } from '../../core/kinds/kind.ts';
-import { KINDS, kindNamed } from '../../core/kinds/registry.ts';
-import { serviceKind } from '../../core/kinds/service/kind.ts';
-import {
-  constellationsFileSchema,
-  isConstellationsFile,
-  topologyFromConstellations,
-} from '../../core/model/constellations.ts';
-import { edgeIoFileSchema, isEdgeIoFile, serviceFromEdgeIo } from '../../core/model/edgeio.ts';
-import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
-import { API_VERSION } from '../../core/model/service.ts';
-import { type Finding, validate } from '../../core/model/validation.ts';
-import { isComposeFile } from '../compose/parse-compose.ts';
-import type { Shell } from '../shell.ts';
-import { type PlacedResource, readCompose } from './read-compose.ts';
-import { decode, type ManifestSource, readFileBounded, readSources } from './sources.ts';
-import { type DocumentPath, parseYamlDocuments, type YamlDocument } from './yaml-documents.ts';
-
-export interface Manifest {
-  readonly resource: Resource;
-  readonly file: string;
-  readonly line: number;
-}
+import { formatBytes } from '../../core/base/quantity.ts';
+import { ok, refused } from '../../core/base/result.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { printable, type Shell } from '../shell.ts';
+import { formatDetail } from '../texts/error-details.ts';
+import type { LocalFiles, ManifestSource } from './manifest-source.ts';
+import { type Manifest, parseManifests } from './parse-manifests.ts';
 
 type ManifestShell = Pick<Shell, 'cwd' | 'env' | 'home' | 'stderr' | 'stdin'>;
 
-const NAMES = KINDS.map(({ kind }) => kind);
+const MANIFEST_FILE = /\.(ya?ml|json)$/i;
 
 /**
  * Throws `invalid_manifest` with the errors of all files, or `too_large`. What has no effect in a
@@ -38,204 +23,127 @@ export async function readManifests(
   shell: ManifestShell,
   paths: readonly string[],
 ): Promise<Manifest[]> {
-  const manifests: Manifest[] = [];
-  const problems: ErrorDetail[] = [];
-  const seen = new Map<string, Manifest>();
-  for (const source of await readSources(shell, paths)) {
-    const documents = parseYamlDocuments(source.name, source.text);
-    if (!documents.ok) {
-      problems.push(...documents.error);
+  return parseManifests(await readSources(shell, paths), (note) =>
+    shell.stderr.write(`note: ${printable(formatDetail(note))}\n`),
+  );
+}
+
+async function readSources(
+  shell: ManifestShell,
+  paths: readonly string[],
+): Promise<ManifestSource[]> {
+  const sources: ManifestSource[] = [];
+  const add = (name: string, directory: string, bytes: Buffer) => {
+    const files = filesIn(directory, shell.home);
+    sources.push({ name, text: decode(name, bytes), files, variables: shell.env });
+  };
+  for (const path of paths) {
+    if (path === '-') {
+      add('stdin', shell.cwd, await readBounded(shell.stdin, 'stdin'));
       continue;
     }
-    if (documents.value.length === 0)
-      problems.push({ file: source.name, field: '', message: 'is empty' });
-    for (const document of documents.value) {
-      const outcome = await readResources(shell, source, document);
-      if (!outcome.ok) {
-        problems.push(...outcome.error);
-        continue;
-      }
-      for (const { line, place, resource } of outcome.value) {
-        const manifest = { resource, file: source.name, line };
-        const { kind, metadata } = resource;
-        const { name } = metadata;
-        const first = seen.get(`${kind}/${name}`);
-        if (first)
-          problems.push({
-            ...place,
-            message: `${kind} ${name} is already defined in ${first.file}:${first.line}`,
-          });
-        else seen.set(`${kind}/${name}`, manifest);
-        manifests.push(manifest);
-      }
+    for (const name of await filesAt(shell.cwd, path)) {
+      const absolute = resolve(shell.cwd, name);
+      add(name, dirname(absolute), await readFileBounded(absolute, name, limits.manifestBytes));
     }
   }
-  if (problems.length > 0) throw new CodedError('invalid_manifest', '', problems);
-  if (manifests.length > limits.manifestDocuments)
-    throw new CodedError(
-      'too_large',
-      `${manifests.length} resources; the maximum is ${limits.manifestDocuments}`,
-    );
-  return manifests;
+  return sources;
 }
 
-async function readResources(
-  shell: ManifestShell,
-  source: ManifestSource,
-  document: YamlDocument,
-): Promise<Result<readonly PlacedResource[], readonly ErrorDetail[]>> {
-  const { start, value } = document;
-  if (isObject(value) && isComposeFile(value))
-    return readCompose(shell, source, { ...document, value });
-  const read = await readDocument(source, document);
-  const place = at(source, document, ['metadata', 'name'], '');
-  return read.ok ? ok([{ resource: read.value, line: start.line, place }]) : read;
-}
-
-type Read = Result<Resource, readonly ErrorDetail[]>;
-
-async function readDocument(source: ManifestSource, document: YamlDocument): Promise<Read> {
-  if (!isObject(document.value))
-    return refused([
-      at(source, document, [], 'expected a resource: apiVersion, kind, metadata and spec'),
-    ]);
-  if (isEdgeIoFile(document.value)) {
-    const file = validate(edgeIoFileSchema, document.value);
-    if (!file.ok) return refused(file.error.map((finding) => placed(source, document, finding)));
-    return checked(source, document, serviceFromEdgeIo(file.value));
-  }
-  if (isConstellationsFile(document.value)) {
-    const file = validate(constellationsFileSchema, document.value);
-    if (!file.ok) return refused(file.error.map((finding) => placed(source, document, finding)));
-    return checked(source, document, topologyFromConstellations(file.value));
-  }
-  const header = checkHeader(source, document, document.value);
-  if (header.length > 0) return refused(header);
-  const { kind } = document.value;
-  const complete = kind === 'Secret' ? withDataFiles : withScript;
-  const read = await complete(source, document, document.value);
-  return read.ok ? checked(source, document, read.value) : read;
-}
-
-function checked(source: ManifestSource, document: YamlDocument, value: unknown): Read {
-  const { schema } = kindNamed(String((value as { kind?: unknown }).kind)) ?? serviceKind;
-  const outcome = validate(schema, value);
-  return outcome.ok
-    ? ok(outcome.value)
-    : refused(outcome.error.map((finding) => placed(source, document, finding)));
-}
-
-/** Checks this first, so that a file for another system gives one error, not one for each field. */
-function checkHeader(
-  source: ManifestSource,
-  document: YamlDocument,
-  value: Record<string, unknown>,
-): ErrorDetail[] {
-  const problems: ErrorDetail[] = [];
-  const { apiVersion, kind } = value;
-  if (apiVersion === undefined)
-    problems.push(at(source, document, ['apiVersion'], `is missing; expected ${API_VERSION}`));
-  else if (apiVersion !== API_VERSION)
-    problems.push(
-      at(source, document, ['apiVersion'], `expected ${API_VERSION}, got ${show(apiVersion)}`),
-    );
-  if (kind === undefined)
-    problems.push(at(source, document, ['kind'], `is missing; known kinds: ${NAMES.join(', ')}`));
-  else if (typeof kind !== 'string' || !NAMES.includes(kind))
-    problems.push(
-      at(
-        source,
-        document,
-        ['kind'],
-        `unknown kind ${show(kind)}; known kinds: ${NAMES.join(', ')}`,
-      ),
-    );
-  return problems;
-}
-
-type Complete = Result<Record<string, unknown>, readonly ErrorDetail[]>;
-
-/** Replaces `scriptFile` with `script`, because the API has only `script`. */
-async function withScript(
-  source: ManifestSource,
-  document: YamlDocument,
-  value: Record<string, unknown>,
-): Promise<Complete> {
-  const { spec } = value;
-  if (!isObject(spec) || spec.scriptFile === undefined) return ok(value);
-  if (spec.runtime !== 'python' && spec.runtime !== 'javascript') return ok(value);
-  const place = ['spec', 'scriptFile'];
-  const { scriptFile, ...rest } = spec;
-  if (rest.script !== undefined)
-    return refused([at(source, document, place, 'use either script or scriptFile, not both')]);
-  const script = await readTextFile(source, document, place, scriptFile, limits.scriptBytes);
-  return script.ok ? ok({ ...value, spec: { ...rest, script: script.value } }) : script;
-}
-
-/** Adds the texts of `dataFiles` to `data`, because the API has only `data`. */
-async function withDataFiles(
-  source: ManifestSource,
-  document: YamlDocument,
-  value: Record<string, unknown>,
-): Promise<Complete> {
-  const { spec } = value;
-  if (!isObject(spec) || !isObject(spec.dataFiles)) return ok(value);
-  const { dataFiles, data = {}, ...rest } = spec;
-  if (!isObject(data)) return ok(value);
-  const texts: Record<string, string> = {};
-  for (const [key, path] of Object.entries(dataFiles)) {
-    const place = ['spec', 'dataFiles', key];
-    if (data[key] !== undefined)
-      return refused([at(source, document, place, 'is also in data; use only one of them')]);
-    const text = await readTextFile(source, document, place, path, limits.secretBytes);
-    if (!text.ok) return text;
-    texts[key] = text.value;
-  }
-  return ok({ ...value, spec: { ...rest, data: { ...data, ...texts } } });
-}
-
-/** `place`: of the field that names the file. */
-async function readTextFile(
-  source: ManifestSource,
-  document: YamlDocument,
-  place: DocumentPath,
-  file: unknown,
-  maxBytes: number,
-): Promise<Result<string, readonly ErrorDetail[]>> {
-  const problem = (message: string) => refused([at(source, document, place, message)]);
-  if (typeof file !== 'string' || file === '') return problem('expected the path of a file');
-  const path = isAbsolute(file) ? file : join(source.directory, file);
-  try {
-    return ok(decode(file, await readFileBounded(path, file, maxBytes)));
-  } catch (error) {
-    if (!(error instanceof CodedError)) throw error;
-    return problem(`${file} ${error.details[0]?.message ?? error.message}`);
-  }
-}
-
-function placed(source: ManifestSource, document: YamlDocument, finding: Finding): ErrorDetail {
-  const ofKey = finding.message.startsWith('unknown field');
+function filesIn(directory: string, home: string): LocalFiles {
   return {
-    file: source.name,
-    ...document.placeOf(finding.path, ofKey),
-    field: finding.field,
-    message: finding.message,
+    absolutePathOf: (path) =>
+      path.startsWith('~') ? join(home, path.slice(1)) : resolve(directory, path),
+    async typeOf(path) {
+      const found = await stat(resolve(directory, path)).catch(() => null);
+      return found && (found.isFile() ? 'file' : 'other');
+    },
+    async readText(path, maxBytes) {
+      try {
+        return ok(decode(path, await readFileBounded(resolve(directory, path), path, maxBytes)));
+      } catch (error) {
+        if (!(error instanceof CodedError)) throw error;
+        return refused(error.details[0]?.message ?? error.message);
+      }
+    },
   };
 }
 
-function at(
-  source: ManifestSource,
-  document: YamlDocument,
-  path: DocumentPath,
-  message: string,
-): ErrorDetail {
-  return { file: source.name, ...document.placeOf(path, false), field: path.join('.'), message };
+async function filesAt(cwd: string, path: string): Promise<string[]> {
+  const absolute = resolve(cwd, path);
+  const found = await stat(absolute).catch((error: unknown) => {
+    throw unreadable(path, error);
+  });
+  if (!found.isDirectory()) return [path];
+  const names = (await readdir(absolute)).filter((name) => MANIFEST_FILE.test(name)).sort();
+  if (names.length === 0)
+    throw new CodedError('invalid_manifest', '', [
+      { field: '', file: path, message: 'the directory has no .yaml, .yml or .json file' },
+    ]);
+  return names.map((name) => join(path, name));
 }
 
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+/**
+ * Throws `too_large` for more than `maxBytes`. It checks the size first, and again while it reads,
+ * because special files have no size.
+ */
+async function readFileBounded(absolute: string, name: string, maxBytes: number): Promise<Buffer> {
+  const file = await open(absolute, 'r').catch((error: unknown) => {
+    throw unreadable(name, error);
+  });
+  try {
+    const { size } = await file.stat();
+    if (size > maxBytes) throw tooLarge(name, size, maxBytes);
+    return await readBounded(file.createReadStream({ autoClose: false }), name, maxBytes);
+  } catch (error) {
+    throw error instanceof CodedError ? error : unreadable(name, error);
+  } finally {
+    await file.close();
+  }
 }
 
-function show(value: unknown): string {
-  return (JSON.stringify(value) ?? 'nothing').slice(0, 64);
+async function readBounded(
+  stream: Readable,
+  name: string,
+  maxBytes: number = limits.manifestBytes,
+): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of stream) {
+    const bytes = Buffer.from(chunk);
+    size += bytes.length;
+    if (size > maxBytes) throw tooLarge(name, null, maxBytes);
+    chunks.push(bytes);
+  }
+  return Buffer.concat(chunks);
+}
+
+function decode(name: string, bytes: Buffer): string {
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+  } catch {
+    throw new CodedError('invalid_manifest', '', [
+      { field: '', file: name, message: 'is not UTF-8 text' },
+    ]);
+  }
+}
+
+function tooLarge(name: string, size: number | null, maxBytes: number): CodedError {
+  const found =
+    size === null
+      ? `more than ${formatBytes(maxBytes)}`
+      : `${(size / 2 ** 20).toFixed(1)}Mi, at most ${formatBytes(maxBytes)}`;
+  return new CodedError('too_large', '', [{ field: '', file: name, message: `has ${found}` }]);
+}
+
+const REASONS: Readonly<Record<string, string>> = {
+  ENOENT: 'does not exist',
+  EACCES: 'cannot be read by this user',
+  EISDIR: 'is a directory',
+};
+
+function unreadable(name: string, error: unknown): CodedError {
+  const code = (error as NodeJS.ErrnoException).code ?? '';
+  const message = REASONS[code] ?? `cannot be read (${code || basename(name)})`;
+  return new CodedError('invalid_manifest', '', [{ field: '', file: name, message }], error);
 }

@@ -19,6 +19,7 @@ import type {
   VolumeView,
 } from '../../core/model/views.ts';
 import { printable } from '../shell.ts';
+import { formatEndpoint, versionState } from '../texts/services.ts';
 import { formatAge } from './age.ts';
 import { readableBytes, readableCpu, readableDistance, readablePercent } from './amounts.ts';
 import { type Painter, type Tone, toneOf } from './painter.ts';
@@ -105,7 +106,7 @@ const VERSION_CHANGE_SHOWN = 50;
 
 export const versionColumns: readonly Column<VersionView>[] = [
   { head: 'VERSION', cell: (view) => String(view.generation) },
-  { head: 'STATE', cell: versionState },
+  { head: 'STATE', cell: versionCell },
   { head: 'AGE', cell: (view, context) => age(view.createdAtMs, context) },
   {
     head: 'CHANGE',
@@ -117,13 +118,9 @@ export const versionColumns: readonly Column<VersionView>[] = [
   },
 ];
 
-function versionState({ isPresent, outcome }: VersionView): string | Toned {
-  if (outcome === 'failed') return { text: 'failed', tone: 'bad' };
-  if (isPresent)
-    return outcome === 'worked'
-      ? { text: 'present', tone: 'good' }
-      : { text: 'updating', tone: 'warn' };
-  return outcome === 'worked' ? 'worked' : 'incomplete';
+function versionCell(view: VersionView): string | Toned {
+  const { text, tone } = versionState(view);
+  return tone === null ? text : { text, tone };
 }
 
 function readiness({ ready, state }: InstanceView): string | Toned {
@@ -133,11 +130,12 @@ function readiness({ ready, state }: InstanceView): string | Toned {
 
 /** `10.0.0.5:31000 +1`: the first address, and one more. `wide`: all, with their names. */
 export function endpoints(view: InstanceView, wide: boolean): string {
-  const at = ({ address, port }: { address: string; port: number }) =>
-    address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
-  if (wide) return view.endpoints.map((endpoint) => `${endpoint.name}=${at(endpoint)}`).join(',');
+  if (wide)
+    return view.endpoints
+      .map((endpoint) => `${endpoint.name}=${formatEndpoint(endpoint)}`)
+      .join(',');
   const [first, ...rest] = view.endpoints;
-  return first ? `${at(first)}${rest.length > 0 ? ` +${rest.length}` : ''}` : '';
+  return first ? `${formatEndpoint(first)}${rest.length > 0 ? ` +${rest.length}` : ''}` : '';
 }
 
 const used = (

@@ -1,4 +1,5 @@
 /** Converts the text of a Compose file in memory. */
+import { resolve } from 'node:path';
 import { must } from '../../../core/base/assert.ts';
 import { parseYamlDocuments } from '../../manifest/yaml-documents.ts';
 import { type ComposeContext, convertCompose } from '../compose.ts';
@@ -24,7 +25,8 @@ export function convert(text: string, given: Partial<ComposeContext> = {}): Conv
   const document = must(parsed.ok ? parsed.value[0] : undefined, 'a valid document');
   const findings = new ComposeFindings();
   const place = new Place(findings);
-  const context = { directory: '/project', files: new Map(), home: '/home/ada', variables: {} };
+  const absolutePathOf = (path: string) => resolve('/project', path.replace(/^~/, '/home/ada'));
+  const context = { absolutePathOf, files: new Map(), variables: {} };
   const file = parseCompose(
     document.value as Record<string, unknown>,
     given.variables ?? {},

@@ -1,0 +1,76 @@
+/** Sends the resources of manifests to the API, for the command line and the dashboard. */
+import type { ApplyResult } from '../../api/schemas.ts';
+import { limits } from '../../core/base/limits.ts';
+import type { Resource } from '../../core/kinds/kind.ts';
+import { KINDS } from '../../core/kinds/registry.ts';
+import { CodedError } from '../../core/model/errors.ts';
+
+interface ApplyClient {
+  apply(
+    resources: readonly Resource[],
+    options: { readonly dryRun: boolean },
+  ): Promise<readonly ApplyResult[]>;
+}
+
+/** Sends several requests if the resources are too large for one. */
+export async function applyAll(
+  client: ApplyClient,
+  resources: readonly Resource[],
+  dryRun: boolean,
+): Promise<ApplyResult[]> {
+  const results: ApplyResult[] = [];
+  let batch: Resource[] = [];
+  let bytes = 0;
+  // Kinds that other kinds use come first, also across several requests.
+  for (const resource of KINDS.flatMap(({ kind }) =>
+    resources.filter((one) => one.kind === kind),
+  )) {
+    const size = new TextEncoder().encode(JSON.stringify(resource)).length + 1;
+    if (batch.length > 0 && bytes + size > limits.requestBodyBytes - ENVELOPE_BYTES) {
+      results.push(...(await client.apply(batch, { dryRun })));
+      batch = [];
+      bytes = 0;
+    }
+    batch.push(resource);
+    bytes += size;
+  }
+  if (batch.length > 0) results.push(...(await client.apply(batch, { dryRun })));
+  return results;
+}
+
+const ENVELOPE_BYTES = 64;
+
+/** Throws an error with the details of all refused resources and their files. */
+export function refuse(
+  results: readonly ApplyResult[],
+  manifests: readonly {
+    readonly resource: Resource;
+    readonly file: string;
+    readonly line: number;
+  }[],
+): void {
+  const refused = results.flatMap((result) =>
+    result.effect === 'refused' && result.error
+      ? [{ kind: result.kind, name: result.name, error: result.error }]
+      : [],
+  );
+  const [first] = refused;
+  if (!first) return;
+  const details = refused.flatMap(({ kind, name, error }) => {
+    const manifest = manifests.find(
+      ({ resource }) => resource.kind === kind && resource.metadata.name === name,
+    );
+    const place = manifest ? { file: manifest.file, line: manifest.line } : {};
+    const own = error.details.length > 0 ? error.details : [{ field: '', message: error.message }];
+    return own.map((detail) => ({
+      ...detail,
+      ...place,
+      field: detail.field ? `${name}: ${detail.field}` : name,
+    }));
+  });
+  throw new CodedError(
+    first.error.code,
+    refused.map(({ kind, name }) => `${kind.toLowerCase()}/${name}`).join(', '),
+    details,
+  );
+}

@@ -1,0 +1,27 @@
+/** Writes a resource so that two versions differ only where their meaning differs. */
+import { formatYaml } from '../output/document.ts';
+import { type ManifestService, writtenResource } from '../written-service.ts';
+
+export function comparableManifest(kind: string, name: string, declared: ManifestService): string {
+  return formatYaml(writtenResource(kind, name, withSortedNames(declared)));
+}
+
+/** Maps with names that the user chooses. Their order has no meaning, so it must not differ. */
+const NAMED_BY_USER = ['env', 'labels', 'data'];
+
+function withSortedNames({ labels, spec }: ManifestService): ManifestService {
+  return { labels: sorted(labels), spec: sortedWithin(spec) };
+}
+
+function sortedWithin(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  const entries = Object.entries(value).map(([name, inner]) => [
+    name,
+    NAMED_BY_USER.includes(name) ? sorted(inner) : sortedWithin(inner),
+  ]);
+  return Object.fromEntries(entries);
+}
+
+function sorted<T>(record: Readonly<Record<string, T>>): Record<string, T> {
+  return Object.fromEntries(Object.entries(record).toSorted(([a], [b]) => (a < b ? -1 : 1)));
+}

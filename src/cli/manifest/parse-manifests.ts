@@ -1,0 +1,235 @@
+/**
+ * Parses and checks manifests, for the command line and the dashboard. Each error has a file, a
+ * line, a column and a field.
+ */
+import { limits } from '../../core/base/limits.ts';
+import { ok, type Result, refused } from '../../core/base/result.ts';
+import type { Resource } from '../../core/kinds/kind.ts';
+import { KINDS, kindNamed } from '../../core/kinds/registry.ts';
+import { serviceKind } from '../../core/kinds/service/kind.ts';
+import {
+  constellationsFileSchema,
+  isConstellationsFile,
+  topologyFromConstellations,
+} from '../../core/model/constellations.ts';
+import { edgeIoFileSchema, isEdgeIoFile, serviceFromEdgeIo } from '../../core/model/edgeio.ts';
+import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
+import { API_VERSION } from '../../core/model/service.ts';
+import { type Finding, validate } from '../../core/model/validation.ts';
+import { isComposeFile } from '../compose/parse-compose.ts';
+import type { ManifestSource } from './manifest-source.ts';
+import { type PlacedResource, readCompose } from './read-compose.ts';
+import { type DocumentPath, parseYamlDocuments, type YamlDocument } from './yaml-documents.ts';
+
+export interface Manifest {
+  readonly resource: Resource;
+  readonly file: string;
+  readonly line: number;
+}
+
+const NAMES = KINDS.map(({ kind }) => kind);
+
+/**
+ * Throws `invalid_manifest` with the errors of all files, or `too_large`. `onNote` gets each field
+ * of a Compose file that has no effect.
+ */
+export async function parseManifests(
+  sources: readonly ManifestSource[],
+  onNote: (note: ErrorDetail) => void,
+): Promise<Manifest[]> {
+  const manifests: Manifest[] = [];
+  const problems: ErrorDetail[] = [];
+  const seen = new Map<string, Manifest>();
+  for (const source of sources) {
+    const documents = parseYamlDocuments(source.name, source.text);
+    if (!documents.ok) {
+      problems.push(...documents.error);
+      continue;
+    }
+    if (documents.value.length === 0)
+      problems.push({ file: source.name, field: '', message: 'is empty' });
+    for (const document of documents.value) {
+      const outcome = await readResources(source, document, onNote);
+      if (!outcome.ok) {
+        problems.push(...outcome.error);
+        continue;
+      }
+      for (const { line, place, resource } of outcome.value) {
+        const manifest = { resource, file: source.name, line };
+        const { kind, metadata } = resource;
+        const { name } = metadata;
+        const first = seen.get(`${kind}/${name}`);
+        if (first)
+          problems.push({
+            ...place,
+            message: `${kind} ${name} is already defined in ${first.file}:${first.line}`,
+          });
+        else seen.set(`${kind}/${name}`, manifest);
+        manifests.push(manifest);
+      }
+    }
+  }
+  if (problems.length > 0) throw new CodedError('invalid_manifest', '', problems);
+  if (manifests.length > limits.manifestDocuments)
+    throw new CodedError(
+      'too_large',
+      `${manifests.length} resources; the maximum is ${limits.manifestDocuments}`,
+    );
+  return manifests;
+}
+
+async function readResources(
+  source: ManifestSource,
+  document: YamlDocument,
+  onNote: (note: ErrorDetail) => void,
+): Promise<Result<readonly PlacedResource[], readonly ErrorDetail[]>> {
+  const { start, value } = document;
+  if (isObject(value) && isComposeFile(value))
+    return readCompose(source, { ...document, value }, onNote);
+  const read = await readDocument(source, document);
+  const place = at(source, document, ['metadata', 'name'], '');
+  return read.ok ? ok([{ resource: read.value, line: start.line, place }]) : read;
+}
+
+type Read = Result<Resource, readonly ErrorDetail[]>;
+
+async function readDocument(source: ManifestSource, document: YamlDocument): Promise<Read> {
+  if (!isObject(document.value))
+    return refused([
+      at(source, document, [], 'expected a resource: apiVersion, kind, metadata and spec'),
+    ]);
+  if (isEdgeIoFile(document.value)) {
+    const file = validate(edgeIoFileSchema, document.value);
+    if (!file.ok) return refused(file.error.map((finding) => placed(source, document, finding)));
+    return checked(source, document, serviceFromEdgeIo(file.value));
+  }
+  if (isConstellationsFile(document.value)) {
+    const file = validate(constellationsFileSchema, document.value);
+    if (!file.ok) return refused(file.error.map((finding) => placed(source, document, finding)));
+    return checked(source, document, topologyFromConstellations(file.value));
+  }
+  const header = checkHeader(source, document, document.value);
+  if (header.length > 0) return refused(header);
+  const { kind } = document.value;
+  const complete = kind === 'Secret' ? withDataFiles : withScript;
+  const read = await complete(source, document, document.value);
+  return read.ok ? checked(source, document, read.value) : read;
+}
+
+function checked(source: ManifestSource, document: YamlDocument, value: unknown): Read {
+  const { schema } = kindNamed(String((value as { kind?: unknown }).kind)) ?? serviceKind;
+  const outcome = validate(schema, value);
+  return outcome.ok
+    ? ok(outcome.value)
+    : refused(outcome.error.map((finding) => placed(source, document, finding)));
+}
+
+/** Checks this first, so that a file for another system gives one error, not one for each field. */
+function checkHeader(
+  source: ManifestSource,
+  document: YamlDocument,
+  value: Record<string, unknown>,
+): ErrorDetail[] {
+  const problems: ErrorDetail[] = [];
+  const { apiVersion, kind } = value;
+  if (apiVersion === undefined)
+    problems.push(at(source, document, ['apiVersion'], `is missing; expected ${API_VERSION}`));
+  else if (apiVersion !== API_VERSION)
+    problems.push(
+      at(source, document, ['apiVersion'], `expected ${API_VERSION}, got ${show(apiVersion)}`),
+    );
+  if (kind === undefined)
+    problems.push(at(source, document, ['kind'], `is missing; known kinds: ${NAMES.join(', ')}`));
+  else if (typeof kind !== 'string' || !NAMES.includes(kind))
+    problems.push(
+      at(
+        source,
+        document,
+        ['kind'],
+        `unknown kind ${show(kind)}; known kinds: ${NAMES.join(', ')}`,
+      ),
+    );
+  return problems;
+}
+
+type Complete = Result<Record<string, unknown>, readonly ErrorDetail[]>;
+
+/** Replaces `scriptFile` with `script`, because the API has only `script`. */
+async function withScript(
+  source: ManifestSource,
+  document: YamlDocument,
+  value: Record<string, unknown>,
+): Promise<Complete> {
+  const { spec } = value;
+  if (!isObject(spec) || spec.scriptFile === undefined) return ok(value);
+  if (spec.runtime !== 'python' && spec.runtime !== 'javascript') return ok(value);
+  const place = ['spec', 'scriptFile'];
+  const { scriptFile, ...rest } = spec;
+  if (rest.script !== undefined)
+    return refused([at(source, document, place, 'use either script or scriptFile, not both')]);
+  const script = await readTextFile(source, document, place, scriptFile, limits.scriptBytes);
+  return script.ok ? ok({ ...value, spec: { ...rest, script: script.value } }) : script;
+}
+
+/** Adds the texts of `dataFiles` to `data`, because the API has only `data`. */
+async function withDataFiles(
+  source: ManifestSource,
+  document: YamlDocument,
+  value: Record<string, unknown>,
+): Promise<Complete> {
+  const { spec } = value;
+  if (!isObject(spec) || !isObject(spec.dataFiles)) return ok(value);
+  const { dataFiles, data = {}, ...rest } = spec;
+  if (!isObject(data)) return ok(value);
+  const texts: Record<string, string> = {};
+  for (const [key, path] of Object.entries(dataFiles)) {
+    const place = ['spec', 'dataFiles', key];
+    if (data[key] !== undefined)
+      return refused([at(source, document, place, 'is also in data; use only one of them')]);
+    const text = await readTextFile(source, document, place, path, limits.secretBytes);
+    if (!text.ok) return text;
+    texts[key] = text.value;
+  }
+  return ok({ ...value, spec: { ...rest, data: { ...data, ...texts } } });
+}
+
+/** `place`: of the field that names the file. */
+async function readTextFile(
+  source: ManifestSource,
+  document: YamlDocument,
+  place: DocumentPath,
+  file: unknown,
+  maxBytes: number,
+): Promise<Result<string, readonly ErrorDetail[]>> {
+  const problem = (message: string) => refused([at(source, document, place, message)]);
+  if (typeof file !== 'string' || file === '') return problem('expected the path of a file');
+  const text = await source.files.readText(file, maxBytes);
+  return text.ok ? text : problem(`${file} ${text.error}`);
+}
+
+function placed(source: ManifestSource, document: YamlDocument, finding: Finding): ErrorDetail {
+  const ofKey = finding.message.startsWith('unknown field');
+  return {
+    file: source.name,
+    ...document.placeOf(finding.path, ofKey),
+    field: finding.field,
+    message: finding.message,
+  };
+}
+
+function at(
+  source: ManifestSource,
+  document: YamlDocument,
+  path: DocumentPath,
+  message: string,
+): ErrorDetail {
+  return { file: source.name, ...document.placeOf(path, false), field: path.join('.'), message };
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function show(value: unknown): string {
+  return (JSON.stringify(value) ?? 'nothing').slice(0, 64);
+}

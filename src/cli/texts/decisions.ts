@@ -1,0 +1,54 @@
+/** Why a decision was made, in words. The command line and the dashboard share them. */
+import type {
+  DecisionCause,
+  DecisionRecord,
+  PlacementFacts,
+  RejectionReason,
+} from '../../core/model/decisions.ts';
+
+export const CAUSES: Readonly<Record<DecisionCause, string>> = {
+  create: 'the service needed another instance',
+  replace: 'the replaced instance was lost',
+  migrate: 'the replaced instance had to move',
+  update: 'the replaced instance had an older spec',
+  refused: 'the first choice refused the instance',
+  latency: 'users had long round trips',
+  overload: 'an instance was overloaded',
+  demand: 'a user asked for the service, which had no instance',
+};
+
+const REJECTIONS: Readonly<Record<RejectionReason, string>> = {
+  not_connected: 'not connected',
+  cordoned: 'cordoned',
+  excluded: 'refused it before, or had to be left',
+  host_port: 'with the host port in use',
+  not_named: 'not the requested node or cluster',
+  no_nodes: 'without nodes',
+  resources: 'with too few free resources',
+  unsuitable: 'that do not meet the requirements',
+};
+
+export function whyOf(
+  { choice }: DecisionRecord,
+  { policy, candidates, others }: PlacementFacts,
+): string {
+  const able = candidates.length + others;
+  if (able === 1) return `the only suitable candidate (policy ${policy})`;
+  const [best, second] = candidates;
+  const tie =
+    best?.name === choice && second?.score === best.score
+      ? ', chosen at random from equal scores'
+      : '';
+  return `the best of ${able} suitable candidates by policy ${policy}${tie}`;
+}
+
+export function othersOf({ others, rejected }: PlacementFacts): string {
+  const byCount = Object.entries(rejected).sort(([, a], [, b]) => b - a);
+  const parts = byCount.map(
+    ([reason, count]) => `${count} ${REJECTIONS[reason as RejectionReason] ?? reason}`,
+  );
+  return [
+    ...(others > 0 ? [`${others} more were suitable.\n`] : []),
+    ...(parts.length > 0 ? [`Rejected: ${parts.join(', ')}.\n`] : []),
+  ].join('');
+}

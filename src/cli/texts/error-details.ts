@@ -1,0 +1,11 @@
+/** The details of an error as text. */
+import type { ErrorDetail } from '../../core/model/errors.ts';
+
+/** `web.yaml:7:5: spec.resources.cpu: ...`, the format of compilers. */
+export function formatDetail(detail: ErrorDetail): string {
+  const place =
+    detail.file === undefined
+      ? ''
+      : `${[detail.file, detail.line, detail.column].filter((part) => part !== undefined).join(':')}: `;
+  return `${place}${detail.field === '' ? '' : `${detail.field}: `}${detail.message}`;
+}

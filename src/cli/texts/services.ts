@@ -1,0 +1,37 @@
+/** Facts about services, in words. The command line and the dashboard share them. */
+import type { ChildKind } from '../../core/model/membership.ts';
+import type { ServiceView, VersionView } from '../../core/model/views.ts';
+
+/** Instances that are gone count: their last events say why they have ended. */
+export function isOfService(subject: string, service: string): boolean {
+  const instances = service.startsWith('parent:')
+    ? `instance/${service.slice('parent:'.length)}.`
+    : `instance/${service}-`;
+  return (
+    subject === `service/${service}` ||
+    (subject.startsWith(instances) && /^\d+$/.test(subject.slice(instances.length)))
+  );
+}
+
+/** Why a drain cannot move an instance of this service from `child`. Null: it can. */
+export function whyBound({ spec }: ServiceView, kind: ChildKind, child: string): string | null {
+  // An instance for each node or site is stopped, not moved.
+  if (typeof spec.replicas !== 'number') return null;
+  if (spec.volumes.length > 0) return `${child} has its volumes`;
+  return spec.placement[kind] === child ? `its service has placement.${kind}: ${child}` : null;
+}
+
+export function versionState({ isPresent, outcome }: VersionView): {
+  readonly text: string;
+  readonly tone: 'good' | 'warn' | 'bad' | null;
+} {
+  if (outcome === 'failed') return { text: 'failed', tone: 'bad' };
+  if (!isPresent) return { text: outcome === 'worked' ? 'worked' : 'incomplete', tone: null };
+  return outcome === 'worked'
+    ? { text: 'present', tone: 'good' }
+    : { text: 'updating', tone: 'warn' };
+}
+
+export function formatEndpoint({ address, port }: { address: string; port: number }): string {
+  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
+}
