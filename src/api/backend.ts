@@ -11,7 +11,7 @@ import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { ObjectView } from '../core/model/object.ts';
 import type { OperationView } from '../core/model/operation.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
-import type { RunView } from '../core/model/run-view.ts';
+import type { RunSelection, RunView } from '../core/model/run-view.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/self-organising.ts';
 import type { TokenRole } from '../core/model/token.ts';
 import type {
@@ -69,8 +69,7 @@ export interface Backend {
   usageOf(node: string): NodeUsageView;
   /** Changes of topologies, oldest first. */
   operations(): readonly OperationView[];
-  /** Runs of tasks with an id after this one, in alphabetical order. */
-  runs(limit: number, after?: string): readonly RunView[];
+  runs(selection: RunSelection): readonly RunView[];
   run(id: string): RunView | null;
   /** Resolves when the run has ended or does not exist, and at the latest when `signal` aborts. */
   runEnds(id: string, signal: AbortSignal): Promise<void>;

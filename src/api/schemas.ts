@@ -208,6 +208,8 @@ export const setObjectsBodySchema = z.strictObject({
 export const runsQuerySchema = z.strictObject({
   after: z.optional(nameSchema),
   limit: z.optional(integerText(1_000)),
+  task: z.optional(nameSchema),
+  newest: z.optional(flag),
 });
 export const runQuerySchema = z.strictObject({ waitMs: z.optional(integerText(30_000)) });
 

@@ -14,7 +14,7 @@ import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { OperationView } from '../core/model/operation.ts';
 import type { GroupView } from '../core/model/replicas.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
-import type { RunView } from '../core/model/run-view.ts';
+import type { RunSelection, RunView } from '../core/model/run-view.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/self-organising.ts';
 import type { TokenRole } from '../core/model/token.ts';
 import {
@@ -36,7 +36,7 @@ import { serviceView, versionViews } from '../core/orchestrator/service-views.ts
 import { waitingRunView } from '../core/orchestrator/task-places.ts';
 import { childView, instanceView, tokenViews } from '../core/orchestrator/views.ts';
 import { volumeViews } from '../core/orchestrator/volume-requests.ts';
-import { runView } from '../core/tasks/run-views.ts';
+import { runViews } from '../core/tasks/run-views.ts';
 import { chooseDestination } from '../core/users/choose-destination.ts';
 import type { LogQuery } from '../ports/runtime.ts';
 import { locateUser, type UserPositions } from '../ports/user-positions.ts';
@@ -244,12 +244,8 @@ export class OrchestratorBackend {
     return [...this.#state.formations.operations.values()].map(operationView);
   }
 
-  runs(limit: number, after = ''): readonly RunView[] {
-    const later = [...this.#state.tasks.runs.values()].filter(({ id }) => id > after);
-    return later
-      .sort((a, b) => (a.id < b.id ? -1 : 1))
-      .slice(0, limit)
-      .map(runView);
+  runs(selection: RunSelection): readonly RunView[] {
+    return runViews(this.#state.tasks, selection);
   }
 
   run(id: string): RunView | null {

@@ -30,13 +30,13 @@ function readRoutes(api: Api, { backend, clock }: RouteContext): void {
       schema: {
         operationId: 'listRuns',
         summary: 'Lists runs of tasks in alphabetical order',
-        description: `At most ${PAGE}. The next page begins after the last id: \`?after=ID\`.`,
+        description: `At most ${PAGE}. The next page begins after the last id: \`?after=ID\`. With newest=true, the newest runs come first. task: only the runs of this task.`,
         tags,
         querystring: runsQuerySchema,
         response: { 200: list(runViewSchema) },
       },
     },
-    ({ query: { after, limit = PAGE } }) => ({ items: [...backend.runs(limit, after)] }),
+    ({ query }) => ({ items: [...backend.runs({ ...query, limit: query.limit ?? PAGE })] }),
   );
 
   api.get(

@@ -12,6 +12,7 @@ import type { ChainVerdict, DecisionRecord } from '../../core/model/decisions.ts
 import { CodedError } from '../../core/model/errors.ts';
 import type { NodeUsageView } from '../../core/model/node-use.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
+import type { RunSelection } from '../../core/model/run-view.ts';
 import type { SecretCipher } from '../../core/model/secrets.ts';
 import type { ServiceDirectory } from '../../core/model/self-organising.ts';
 import type { ServiceSpec } from '../../core/model/service.ts';
@@ -35,7 +36,7 @@ import { operationView } from '../../core/orchestrator/operation-view.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { replicasOf } from '../../core/orchestrator/places.ts';
 import { testInit } from '../../core/orchestrator/testing/init.ts';
-import { runView } from '../../core/tasks/run-views.ts';
+import { runViews } from '../../core/tasks/run-views.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import type { Backend, InstanceImpact } from '../backend.ts';
 
@@ -147,8 +148,8 @@ export class MemoryBackend implements Backend {
   operations = () => [...this.#core.state.formations.operations.values()].map(operationView);
   pool = () => this.freeNodes;
   tokens = () => [...this.#tokens.values()];
-  runs = (limit: number) => [...this.#core.state.tasks.runs.values()].slice(0, limit).map(runView);
-  run = (id: string) => this.runs(limits.taskRuns).find((run) => run.id === id) ?? null;
+  runs = (selection: RunSelection) => runViews(this.#core.state.tasks, selection);
+  run = (id: string) => this.runs({ limit: limits.taskRuns }).find((run) => run.id === id) ?? null;
   get objects() {
     return this.#core.state.objects;
   }

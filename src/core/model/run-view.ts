@@ -33,3 +33,13 @@ export const runViewSchema = z.strictObject({
   parts: z.array(partViewSchema),
 });
 export type RunView = z.output<typeof runViewSchema>;
+
+export interface RunSelection {
+  readonly limit: number;
+  /** Only runs with a later id. */
+  readonly after?: string | undefined;
+  /** Only the runs of this task. */
+  readonly task?: string | undefined;
+  /** The newest come first. Otherwise the order is alphabetical. */
+  readonly newest?: boolean | undefined;
+}

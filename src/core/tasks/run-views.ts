@@ -1,5 +1,5 @@
 /** What the API shows of runs. Nothing here changes anything. */
-import type { PartView, RunView } from '../model/run-view.ts';
+import type { PartView, RunSelection, RunView } from '../model/run-view.ts';
 import type { TaskState } from '../model/task.ts';
 import type { TaskReport } from '../model/task-messages.ts';
 import { resultsOfPlaces } from './parent-reports.ts';
@@ -24,6 +24,15 @@ const STATE_OF_OUTCOME = {
   refused: 'FAILED',
   returned: 'CANCELLED',
 } as const satisfies Record<NonNullable<TaskReport['outcome']>, TaskState>;
+
+export function runViews(queue: TaskQueue, selection: RunSelection): RunView[] {
+  const { after = '', limit, newest, task } = selection;
+  return [...queue.runs.values()]
+    .filter(({ id, name }) => id > after && (task === undefined || name === task))
+    .sort(newest ? (a, b) => b.number - a.number : (a, b) => (a.id < b.id ? -1 : 1))
+    .slice(0, limit)
+    .map(runView);
+}
 
 export function runView(run: TaskRun): RunView {
   const { createdAtMs, endedAtMs, id, name, parts } = run;
