@@ -27,7 +27,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'units',
-          include: ['src/**/*.test.ts'],
+          include: ['src/**/*.test.ts', 'web/**/*.test.ts'],
           // The code has no state outside of its objects, so that its tests can share a process.
           isolate: false,
         },

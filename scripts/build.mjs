@@ -27,6 +27,7 @@ const dist = join(root, 'dist');
 /** Names in dist/ and first source files. Programs without a source file are left out. */
 const programs = [
   { name: 'tendril', entry: 'src/main.ts', more: { launcher: 'src/launcher.ts' } },
+  { name: 'web', entry: 'web/src/main.tsx', partOf: 'tendril' },
   { name: 'demo', entry: 'src/demo/main.ts' },
   { name: 'bench', entry: 'bench/main.ts' },
   { name: 'sim', entry: 'scripts/sim.ts' },
@@ -82,9 +83,8 @@ const importedForEffect = ['reflect-metadata'];
 const banner =
   "import{createRequire as tendrilCreateRequire}from'node:module';const require=tendrilCreateRequire(import.meta.url);";
 
-async function bundle({ name, entry, more }, version) {
+async function bundleProgram({ name, entry, more }, version) {
   const { build } = await import('esbuild');
-  const startedMs = Date.now();
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
     entryPoints: { [name]: entry, ...more },
@@ -114,9 +114,20 @@ async function bundle({ name, entry, more }, version) {
   // The file that names the chunks is replaced last, so that a program that starts meanwhile is
   // either the old or the new one.
   const files = outputFiles.toSorted((a, b) => Number(isEntry(a)) - Number(isEntry(b)));
+  return { files, metafile, inputs: [], packages: [] };
+}
+
+async function bundle(program, version) {
+  const { name, entry } = program;
+  const startedMs = Date.now();
+  const { files, metafile, ...more } =
+    name === 'web'
+      ? await (await import('./steps/web.mjs')).bundleWeb(entry)
+      : await bundleProgram(program, version);
   for (const file of files) replaceFile(file.path, file.contents);
   const inputs = [
     ...commonInputs,
+    ...more.inputs,
     ...Object.keys(metafile.inputs).filter((path) => !isDependency(path)),
   ];
   replaceFile(
@@ -127,8 +138,8 @@ async function bundle({ name, entry, more }, version) {
       inputs: Object.fromEntries(
         inputs.map((path) => [path, modifiedMs(path) < startedMs ? modifiedMs(path) : 0]),
       ),
-      outputs: outputFiles.map((file) => relative(dist, file.path)),
-      packages: bundledPackages(metafile),
+      outputs: files.map((file) => relative(dist, file.path)),
+      packages: [...bundledPackages(metafile), ...more.packages],
     }),
   );
 }
@@ -198,7 +209,8 @@ function removeLeftovers(names) {
   const kept = new Set(names.flatMap((name) => readRecord(name)?.outputs ?? []));
   for (const file of readdirSync(dist, { recursive: true, withFileTypes: true })) {
     const path = join(file.parentPath ?? file.path, file.name);
-    if (file.isFile() && file.name.endsWith('.js') && !kept.has(relative(dist, path))) rmSync(path);
+    const isBuilt = file.name.endsWith('.js') || path.startsWith(join(dist, 'web'));
+    if (file.isFile() && isBuilt && !kept.has(relative(dist, path))) rmSync(path);
   }
 }
 
@@ -206,7 +218,9 @@ const words = process.argv.slice(2);
 const ifNeeded = words.includes('--if-needed');
 const chosen = words.filter((word) => !word.startsWith('-'));
 const present = programs.filter(({ entry }) => existsSync(join(root, entry)));
-const wanted = present.filter(({ name }) => chosen.length === 0 || chosen.includes(name));
+const wanted = present.filter(
+  ({ name, partOf }) => chosen.length === 0 || chosen.includes(name) || chosen.includes(partOf),
+);
 const due = ifNeeded ? wanted.filter((program) => !isCurrent(program)) : wanted;
 if (due.length > 0) {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));

@@ -19,6 +19,7 @@ nft:nftables
 ip:iproute2
 setpriv:util-linux
 dig:bind9-dnsutils
+chromium:chromium
 '
 # Only `npm run test:long` needs these.
 [ "${TENDRIL_TEST_SERIES:-}" != long ] || tools="$tools

@@ -32,8 +32,8 @@ const isLong = words[0] === '--long';
 const isCore = words[0] === '--core';
 const only = words[0] === '--only' ? words[1] : null;
 
-/** The core is checked again without the types of Node. */
-const typeProjects = isCore ? ['src/core'] : ['.', 'src/core'];
+/** The core is checked again without the types of Node. The dashboard has those of a browser. */
+const typeProjects = isCore ? ['src/core'] : ['.', 'src/core', 'web'];
 
 const steps = {
   types: () =>

@@ -30,7 +30,11 @@ export function copyProgram(folder) {
       filter: (source) => !UNUSED.test(source),
     });
   // dist/ also has the chunks of other programs, and of earlier builds.
-  const built = [...readJson('dist/.tendril.json').outputs, 'third-party-notices.txt'];
+  const built = [
+    ...readJson('dist/.tendril.json').outputs,
+    ...readJson('dist/.web.json').outputs,
+    'third-party-notices.txt',
+  ];
   const modules = Object.entries(readJson('package-lock.json').packages)
     .filter(([path, { dev }]) => path !== '' && !dev && existsSync(join(root, path)))
     .map(([path]) => path);

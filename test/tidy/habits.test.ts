@@ -43,7 +43,7 @@ test('nothing is left for later', () => {
 });
 
 test('file names are words with hyphens', () => {
-  const name = /^[a-z0-9]+(-[a-z0-9]+)*(\.(test|config))?\.ts$/;
+  const name = /^[a-z0-9]+(-[a-z0-9]+)*(\.(test|config|d))?\.tsx?$/;
   expect(
     files.map(({ path }) => path).filter((path) => !name.test(path.split('/').at(-1) ?? '')),
   ).toEqual([]);

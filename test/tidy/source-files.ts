@@ -28,7 +28,7 @@ export function ourFiles(): readonly string[] {
 
 export function sourceFiles(): readonly SourceFile[] {
   return ourFiles()
-    .filter((path) => path.endsWith('.ts'))
+    .filter((path) => /\.tsx?$/.test(path))
     .map((path) => {
       const text = readFileSync(join(root, path), 'utf8');
       return { path, text, code: withoutWords(text), imports: importsOf(path, text) };

@@ -32,6 +32,8 @@ const FORWARDED_ANSWER_HEADERS = [
   'content-type',
   'content-length',
   'cache-control',
+  // The dashboard computes ages with the clock of the cluster.
+  'date',
   'x-accel-buffering',
 ] as const;
 

@@ -1,0 +1,79 @@
+/**
+ * Calls the API of the orchestrator that the page shows. Paths are those of the OpenAPI document,
+ * such as `/v1/services`. A cluster is reached through its parents.
+ */
+import { observeServerTime } from '../state/clock.ts';
+import { clusterPath } from '../state/router.ts';
+import { readError, toRequestError } from './error.ts';
+import { credential, signOut } from './session.ts';
+
+export interface RequestOptions {
+  /** Default: GET, or POST with a body. */
+  readonly method?: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  /** Sent as JSON. */
+  readonly body?: unknown;
+  readonly signal?: AbortSignal;
+  /** The path of another cluster than the one that the page shows. */
+  readonly clusters?: readonly string[];
+}
+
+/** Returns the parsed answer. Throws a `RequestError`. */
+export async function request<T>(path: string, options: RequestOptions = {}): Promise<T> {
+  const response = await send(path, options);
+  return response.json().catch((error: unknown) => Promise.reject(toRequestError(error)));
+}
+
+/** Yields the text of an answer as it arrives. Throws a `RequestError`. */
+export async function* streamText(
+  path: string,
+  options: RequestOptions = {},
+): AsyncIterable<string> {
+  const { body } = await send(path, options);
+  if (body === null) return;
+  const reader = body.pipeThrough(new TextDecoderStream()).getReader();
+  try {
+    for (let part = await reader.read(); !part.done; part = await reader.read()) yield part.value;
+  } catch (error) {
+    throw toRequestError(error);
+  } finally {
+    reader.cancel().catch(() => undefined);
+  }
+}
+
+/** A WebSocket has no headers, so the credential is a subprotocol. */
+export function openWebSocket(path: string, clusters = clusterPath.peek()): WebSocket {
+  const url = new URL(addressOf(path, clusters), location.href);
+  url.protocol = url.protocol.replace('http', 'ws');
+  const base64 = btoa(credential.peek() ?? '');
+  const encoded = base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+  return new WebSocket(url, ['tendril', `bearer.${encoded}`]);
+}
+
+async function send(path: string, options: RequestOptions): Promise<Response> {
+  const { body, signal = null, clusters = clusterPath.peek() } = options;
+  const { method = body === undefined ? 'GET' : 'POST' } = options;
+  const sent = credential.peek();
+  const response = await fetch(addressOf(path, clusters), {
+    method,
+    signal,
+    cache: 'no-store',
+    headers: {
+      authorization: `Bearer ${sent}`,
+      ...(body !== undefined && { 'content-type': 'application/json' }),
+    },
+    body: body === undefined ? null : JSON.stringify(body),
+  }).catch((error: unknown) => Promise.reject(toRequestError(error)));
+  if (response.ok) {
+    if (clusters === clusterPath.peek()) observeServerTime(response.headers.get('date'));
+    return response;
+  }
+  const error = await readError(response);
+  if (response.status === 401 && sent === credential.peek()) signOut(error);
+  throw error;
+}
+
+/** Relative to the page, which a reverse proxy may serve below a prefix. */
+function addressOf(path: string, clusters: readonly string[]): string {
+  const through = clusters.map((name) => `clusters/${encodeURIComponent(name)}/api/`);
+  return path.replace('/v1/', `v1/${through.join('')}`);
+}

@@ -1,0 +1,33 @@
+/** A request that has failed, in the words of the API. */
+import type { ErrorBody } from '../../../src/api/schemas.ts';
+
+type Fields = ErrorBody['error'];
+
+export class RequestError extends Error {
+  readonly code: Fields['code'];
+  readonly hint: string;
+  readonly details: Fields['details'];
+
+  constructor({ code, message, hint, details }: Fields) {
+    super(message);
+    this.code = code;
+    this.hint = hint;
+    this.details = details;
+  }
+}
+
+/** Failures that the API has not explained are failures of the connection. */
+export function toRequestError(cause: unknown): RequestError {
+  if (cause instanceof RequestError) return cause;
+  return new RequestError({
+    code: 'unreachable',
+    message: 'The orchestrator does not answer',
+    hint: 'Check that it runs, and that this machine reaches it.',
+    details: [],
+  });
+}
+
+export async function readError(response: Response): Promise<RequestError> {
+  const body: Partial<ErrorBody> | null = await response.json().catch(() => null);
+  return body?.error?.message === undefined ? toRequestError(null) : new RequestError(body.error);
+}

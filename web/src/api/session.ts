@@ -1,0 +1,65 @@
+/**
+ * The credential of the page: a token that the user has entered, or the key of a session with
+ * `tendril dashboard`. DB1: neither is ever part of an address.
+ */
+import { signal } from '@preact/signals';
+import { type RequestError, readError, toRequestError } from './error.ts';
+
+const KEY = 'tendril-key';
+const TOKEN = 'tendril-token';
+
+/** null: the user has to sign in. */
+export const credential = signal<string | null>(null);
+/** Why the last credential was refused. */
+export const signInError = signal<RequestError | null>(null);
+/** Whether `tendril dashboard` serves the page. It accepts no tokens. */
+export const isProxied = signal(false);
+
+export async function startSession(): Promise<void> {
+  // A new link in the same tab changes only the fragment.
+  addEventListener('hashchange', () => void exchangeCode());
+  isProxied.value = localStorage.getItem(KEY) !== null;
+  credential.value = sessionStorage.getItem(TOKEN) ?? localStorage.getItem(KEY);
+  await exchangeCode();
+}
+
+async function exchangeCode(): Promise<void> {
+  const code = new URLSearchParams(location.hash.slice(1)).get('code');
+  if (code === null) return;
+  history.replaceState(null, '', '#/');
+  isProxied.value = true;
+  try {
+    const response = await fetch('session', {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ code }),
+    });
+    if (!response.ok) throw await readError(response);
+    const { key }: { key: string } = await response.json();
+    localStorage.setItem(KEY, key);
+    credential.value = key;
+  } catch (error) {
+    // The key of an earlier visit may still be valid.
+    signInError.value = toRequestError(error);
+  }
+}
+
+export async function signIn(token: string): Promise<void> {
+  try {
+    const response = await fetch('v1/status', { headers: { authorization: `Bearer ${token}` } });
+    if (!response.ok) throw await readError(response);
+    await response.json();
+    sessionStorage.setItem(TOKEN, token);
+    signInError.value = null;
+    credential.value = token;
+  } catch (error) {
+    signInError.value = toRequestError(error);
+  }
+}
+
+/** `error` null: the user has asked for it. */
+export function signOut(error: RequestError | null): void {
+  sessionStorage.removeItem(TOKEN);
+  signInError.value = error;
+  credential.value = null;
+}

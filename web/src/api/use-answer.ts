@@ -1,0 +1,67 @@
+/** Reads what `/v1/watch` does not send. */
+import { useEffect, useState } from 'preact/hooks';
+import { clusterPath } from '../state/router.ts';
+import { request } from './client.ts';
+import { type RequestError, toRequestError } from './error.ts';
+
+export interface PolledAnswer<T> {
+  /** The last answer; null: none has come yet. */
+  readonly value: T | null;
+  /** null: the last request has not failed. */
+  readonly error: RequestError | null;
+}
+
+const EVERY_MS = 3_000;
+/** A large answer is read less often: the pause is at least this many times its duration. */
+const PAUSE_FACTOR = 10;
+const PAUSE_MAX_MS = 30_000;
+const TIMEOUT_MS = 60_000;
+
+/** Reads `path` again and again while the component is shown. `path` null: reads nothing. */
+export function useAnswer<T>(path: string | null, everyMs = EVERY_MS): PolledAnswer<T> {
+  const key = `${clusterPath.value.join('/')} ${path}`;
+  const [answer, setAnswer] = useState<PolledAnswer<T> & { readonly key: string }>();
+  useEffect(() => {
+    if (path === null) return;
+    return poll<T>(path, everyMs, (next) => setAnswer({ ...next, key }));
+  }, [key, everyMs]);
+  return answer?.key === key ? answer : { value: null, error: null };
+}
+
+/** Returns the function that stops it. A hidden tab reads only once. */
+export function poll<T>(
+  path: string,
+  everyMs: number,
+  listener: (answer: PolledAnswer<T>) => void,
+): () => void {
+  const stopped = new AbortController();
+  let value: T | null = null;
+  let timer = 0;
+  const read = async (): Promise<void> => {
+    const startMs = performance.now();
+    let error: RequestError | null = null;
+    try {
+      const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(TIMEOUT_MS)]);
+      value = await request<T>(path, { signal });
+    } catch (cause) {
+      error = toRequestError(cause);
+    }
+    if (stopped.signal.aborted) return;
+    listener({ value, error });
+    const pauseMs = Math.min((performance.now() - startMs) * PAUSE_FACTOR, PAUSE_MAX_MS);
+    timer = setTimeout(readIfVisible, Math.max(everyMs, error === null ? pauseMs : 0));
+  };
+  const readIfVisible = (): void => {
+    if (!document.hidden) void read();
+    else
+      document.addEventListener('visibilitychange', readIfVisible, {
+        once: true,
+        signal: stopped.signal,
+      });
+  };
+  void read();
+  return () => {
+    stopped.abort();
+    clearTimeout(timer);
+  };
+}

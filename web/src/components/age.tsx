@@ -1,0 +1,12 @@
+/** The time since a moment, on the clock of the orchestrator (DB5). */
+import { formatAge, formatTime } from '../../../src/cli/output/age.ts';
+import { nowMs } from '../state/clock.ts';
+
+export function Age({ sinceMs }: { readonly sinceMs: number }) {
+  const time = formatTime(sinceMs);
+  return (
+    <time dateTime={time} title={time}>
+      {formatAge(nowMs.value - sinceMs)}
+    </time>
+  );
+}

@@ -1,0 +1,23 @@
+/** A share of a whole, as a bar and as text. */
+import type { ComponentChildren } from 'preact';
+
+const HIGH = 0.9;
+
+interface MeterProps {
+  /** From 0 to 1. */
+  readonly ratio: number;
+  /** Default: the percentage. */
+  readonly children?: ComponentChildren;
+}
+
+export function Meter({ ratio, children }: MeterProps) {
+  const percent = `${Math.round(Math.min(Math.max(ratio || 0, 0), 1) * 100)}%`;
+  return (
+    <span class="meter">
+      <span class={ratio >= HIGH ? 'meter-bar high' : 'meter-bar'}>
+        <span style={{ width: percent }} />
+      </span>
+      {children ?? percent}
+    </span>
+  );
+}

@@ -1,0 +1,23 @@
+/** Long lists draw only the rows near their visible part. */
+import { useState } from 'preact/hooks';
+
+/** As `--row` in tokens.css. */
+export const ROW_PX = 34;
+/** More than a list shows at once. */
+const VISIBLE_ROWS = 40;
+/** Rows before and after the visible ones, so that the Tab key finds the next link. */
+const MARGIN_ROWS = 10;
+
+export function useRowWindow(count: number) {
+  const [scrolledRows, setScrolledRows] = useState(0);
+  const first = Math.max(0, Math.min(scrolledRows, count - VISIBLE_ROWS) - MARGIN_ROWS);
+  const end = Math.min(count, first + VISIBLE_ROWS + 2 * MARGIN_ROWS);
+  return {
+    first,
+    end,
+    beforePx: first * ROW_PX,
+    afterPx: (count - end) * ROW_PX,
+    onScroll: ({ currentTarget }: { readonly currentTarget: Element }) =>
+      setScrolledRows(Math.floor(currentTarget.scrollTop / ROW_PX)),
+  };
+}

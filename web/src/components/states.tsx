@@ -1,0 +1,56 @@
+/** What a view shows instead of its content, or above it. */
+import type { ComponentChildren } from 'preact';
+import type { RequestError } from '../api/error.ts';
+import type { HealthLevel } from '../state/health.ts';
+import { HealthIcon } from './badge.tsx';
+
+interface MessageProps {
+  readonly title: string;
+  /** What to do next. */
+  readonly children?: ComponentChildren;
+}
+
+export function Empty({ title, children }: MessageProps) {
+  return (
+    <div class="empty">
+      <strong>{title}</strong>
+      {children && <div>{children}</div>}
+    </div>
+  );
+}
+
+export function Loading() {
+  return (
+    <div class="empty loading" role="status">
+      Loading…
+    </div>
+  );
+}
+
+export function Notice({ health, title, children }: MessageProps & { health: HealthLevel }) {
+  return (
+    <div class={`notice ${health}`}>
+      <HealthIcon health={health} />
+      <div>
+        <strong>{title}</strong>
+        {children && <div>{children}</div>}
+      </div>
+    </div>
+  );
+}
+
+export function ErrorNotice({ error }: { readonly error: RequestError | null }) {
+  if (error === null) return null;
+  return (
+    <div role="alert">
+      <Notice health="bad" title={error.message}>
+        {error.details.map(({ field, message }) => (
+          <p key={field + message}>
+            <code>{field}</code> {message}
+          </p>
+        ))}
+        {error.hint}
+      </Notice>
+    </div>
+  );
+}

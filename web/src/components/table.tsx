@@ -1,0 +1,159 @@
+/** A table for any number of rows, with a filter and sorting. Each row has one line. */
+import type { ComponentChildren } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import { compareNames } from '../state/live.ts';
+import { useRowWindow } from './row-window.ts';
+import { Empty } from './states.tsx';
+
+export interface TableColumn<Row> {
+  readonly title: string;
+  /** Sorts the rows. The filter searches texts, but not numbers. */
+  readonly value: (row: Row) => string | number;
+  /** Default: the value. */
+  readonly cell?: (row: Row) => ComponentChildren;
+  /** In CSS, such as `8rem`. Columns without it share the rest. */
+  readonly width?: string;
+  /** Hidden when the table is narrow. */
+  readonly isOptional?: boolean;
+}
+
+interface TableProps<Row> {
+  /** What the rows are, in the plural: `nodes`. No two tables of a view have the same. */
+  readonly label: string;
+  readonly rows: readonly Row[];
+  readonly columns: readonly TableColumn<Row>[];
+  readonly keyOf: (row: Row) => string | number;
+  /** Shown if there are no rows. */
+  readonly empty?: ComponentChildren;
+}
+
+interface Sorting {
+  readonly title: string;
+  readonly isDescending: boolean;
+}
+
+/** Shorter tables have no filter. */
+const FILTER_FROM_ROWS = 8;
+
+export function Table<Row>({ label, rows, columns, keyOf, empty }: TableProps<Row>) {
+  const [filter, setFilter] = useState('');
+  const [sorting, setSorting] = useState<Sorting | null>(null);
+  const shown = useMemo(
+    () => sortRows(filterRows(rows, columns, filter), columns, sorting),
+    [rows, columns, filter, sorting],
+  );
+  const { first, end, beforePx, afterPx, onScroll } = useRowWindow(shown.length);
+  if (rows.length === 0) return <>{empty ?? <Empty title={`No ${label}`} />}</>;
+  return (
+    <div class="table">
+      {(rows.length >= FILTER_FROM_ROWS || filter !== '') && (
+        <Filter {...{ label, filter, setFilter }} shown={shown.length} all={rows.length} />
+      )}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls it */}
+      <section class="rows" aria-label={`Table of ${label}`} tabIndex={0} onScroll={onScroll}>
+        <table aria-label={label} aria-rowcount={shown.length + 1}>
+          <thead>
+            <tr aria-rowindex={1}>
+              {columns.map((column) => (
+                <Heading key={column.title} {...{ column, sorting, setSorting }} />
+              ))}
+            </tr>
+          </thead>
+          <tbody style={{ '--before': `${beforePx}px`, '--after': `${afterPx}px` }}>
+            {shown.slice(first, end).map((row, index) => (
+              <tr key={keyOf(row)} aria-rowindex={first + index + 2}>
+                {columns.map(({ title, value, cell, isOptional }) => (
+                  <td
+                    key={title}
+                    class={isOptional ? 'optional' : undefined}
+                    title={cell ? undefined : String(value(row))}
+                  >
+                    {(cell ?? value)(row)}
+                  </td>
+                ))}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </section>
+    </div>
+  );
+}
+
+interface FilterProps {
+  readonly label: string;
+  readonly filter: string;
+  readonly setFilter: (filter: string) => void;
+  readonly shown: number;
+  readonly all: number;
+}
+
+function Filter({ label, filter, setFilter, shown, all }: FilterProps) {
+  return (
+    <div class="filter">
+      <input
+        type="search"
+        aria-label={`Filter ${label}`}
+        placeholder={`Filter ${label}`}
+        value={filter}
+        onInput={({ currentTarget }) => setFilter(currentTarget.value)}
+      />
+      <span class="muted">
+        {filter !== '' && `${shown.toLocaleString('en')} of `}
+        {all.toLocaleString('en')} {label}
+      </span>
+    </div>
+  );
+}
+
+interface HeadingProps<Row> {
+  readonly column: TableColumn<Row>;
+  readonly sorting: Sorting | null;
+  readonly setSorting: (sorting: Sorting) => void;
+}
+
+function Heading<Row>({ column, sorting, setSorting }: HeadingProps<Row>) {
+  const { title, width, isOptional } = column;
+  const direction = sorting?.isDescending ? 'descending' : 'ascending';
+  const order = sorting?.title === title ? direction : undefined;
+  return (
+    <th scope="col" class={isOptional ? 'optional' : undefined} style={{ width }} aria-sort={order}>
+      <button
+        type="button"
+        onClick={() => setSorting({ title, isDescending: order === 'ascending' })}
+      >
+        {title}
+      </button>
+    </th>
+  );
+}
+
+/** A row has to contain each word. */
+function filterRows<Row>(
+  rows: readonly Row[],
+  columns: readonly TableColumn<Row>[],
+  filter: string,
+): readonly Row[] {
+  const words = filter.toLowerCase().split(' ').filter(Boolean);
+  if (words.length === 0) return rows;
+  return rows.filter((row) => {
+    const texts = columns.map(({ value }) => value(row)).filter((one) => typeof one === 'string');
+    const text = texts.join(' ').toLowerCase();
+    return words.every((word) => text.includes(word));
+  });
+}
+
+function sortRows<Row>(
+  rows: readonly Row[],
+  columns: readonly TableColumn<Row>[],
+  sorting: Sorting | null,
+): readonly Row[] {
+  const column = columns.find(({ title }) => title === sorting?.title);
+  if (column === undefined) return rows;
+  const sign = sorting?.isDescending ? -1 : 1;
+  return rows.toSorted((a, b) => sign * compareValues(column.value(a), column.value(b)));
+}
+
+function compareValues(a: string | number, b: string | number): number {
+  return typeof a === 'number' && typeof b === 'number' ? a - b : compareNames(`${a}`, `${b}`);
+}

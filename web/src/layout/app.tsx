@@ -1,0 +1,143 @@
+/** The frame around all views: navigation, breadcrumbs and the state of the connection. */
+import './layout.css';
+import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
+import { credential, isProxied, signOut } from '../api/session.ts';
+import { Badge } from '../components/badge.tsx';
+import { Page } from '../components/page.tsx';
+import { Empty, ErrorNotice, Loading, Notice } from '../components/states.tsx';
+import { formatAddress } from '../state/address.ts';
+import { connectionError, isLoaded } from '../state/live.ts';
+import { href, route } from '../state/router.ts';
+import { isDark, toggleTheme } from '../state/theme.ts';
+import { VIEWS } from '../views/views.ts';
+import { Breadcrumbs } from './breadcrumbs.tsx';
+import { Icon } from './icons.tsx';
+import { SignIn } from './sign-in.tsx';
+
+export function App() {
+  return credential.value === null ? <SignIn /> : <Frame />;
+}
+
+function Frame() {
+  const main = useRef<HTMLElement>(null);
+  const address = formatAddress(route.value);
+  // As after loading a page, the keyboard and screen readers continue at the new content.
+  useEffect(() => {
+    main.current?.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  }, [address]);
+  useEffect(() => {
+    addEventListener('keydown', focusFilter);
+    return () => removeEventListener('keydown', focusFilter);
+  }, []);
+  return (
+    <div class="frame">
+      <Navigation />
+      <TopBar />
+      <main ref={main} tabIndex={-1}>
+        <Content key={address} />
+      </main>
+    </div>
+  );
+}
+
+function focusFilter(event: KeyboardEvent): void {
+  if (event.key !== '/' || document.activeElement?.closest('input, textarea, dialog')) return;
+  event.preventDefault();
+  document.querySelector<HTMLElement>('main input[type=search]')?.focus();
+}
+
+function Navigation() {
+  return (
+    <nav class="navigation" aria-label="Views">
+      <a class="brand" href="#/">
+        <span class="logo" />
+        Tendril
+      </a>
+      {[...VIEWS].map(
+        ([view, { title, icon }]) =>
+          icon && (
+            <a key={view} href={href(view)} aria-current={view === route.value.view && 'page'}>
+              <Icon name={icon} />
+              {title}
+            </a>
+          ),
+      )}
+    </nav>
+  );
+}
+
+function TopBar() {
+  return (
+    <header class="top-bar">
+      <Breadcrumbs />
+      <span role="status" aria-label="Connection">
+        <Connection />
+      </span>
+      <button
+        type="button"
+        class="quiet"
+        aria-label="Dark theme"
+        aria-pressed={isDark.value}
+        onClick={toggleTheme}
+      >
+        <Icon name="theme" />
+      </button>
+      {!isProxied.value && (
+        <button type="button" class="quiet" onClick={() => signOut(null)}>
+          Sign out
+        </button>
+      )}
+    </header>
+  );
+}
+
+function Connection() {
+  if (connectionError.value !== null) return <Badge health="bad" label="Reconnecting" />;
+  if (!isLoaded.value) return <Badge health="busy" label="Connecting" />;
+  return <Badge health="good" label="Live" />;
+}
+
+function Content() {
+  const [defect] = useErrorBoundary(reportError);
+  const error = connectionError.value;
+  if (defect)
+    return (
+      <Page title="This view has failed">
+        <Notice health="bad" title={String(defect)}>
+          Reload the page. If it fails again, please report it.
+        </Notice>
+      </Page>
+    );
+  if (!isLoaded.value && error === null) return <Loading />;
+  if (!isLoaded.value)
+    return (
+      <Page title="No connection">
+        <ErrorNotice error={error} />
+      </Page>
+    );
+  return (
+    <>
+      {error && (
+        <Notice health="bad" title={error.message}>
+          The page shows the last known state, and reconnects by itself.
+        </Notice>
+      )}
+      <ChosenView />
+    </>
+  );
+}
+
+function ChosenView() {
+  const { view, name } = route.value;
+  const { List, Detail } = VIEWS.get(view) ?? {};
+  if (name === '' && List) return <List />;
+  if (name !== '' && Detail) return <Detail name={name} />;
+  return (
+    <Page title="Not found">
+      <Empty title="The dashboard has no view at this address">
+        <a href={href('')}>Go to the overview</a>
+      </Empty>
+    </Page>
+  );
+}

@@ -1,0 +1,21 @@
+/** Line drawings in a square of 16 units. */
+const ICONS = {
+  overview: 'M2 2h5v6H2zM9 2h5v3H9zM9 7.5h5V14H9zM2 10.5h5V14H2z',
+  nodes: 'M2 2.5h12v4.5H2zM2 9h12v4.5H2zM4.5 4.75h.5M4.5 11.25h.5',
+  services: 'M8 1.5l5.5 3v7l-5.5 3l-5.5-3v-7zM2.5 4.5L8 7.5l5.5-3M8 7.5v7',
+  tasks: 'M2 4l1.5 1.5L6 3M2 11l1.5 1.5L6 10M8.5 4.5H14M8.5 11.5H14',
+  clouds: 'M4.5 13a3 3 0 0 1-.5-6a4 4 0 0 1 7.8-.5a3.3 3.3 0 0 1-.3 6.5z',
+  decisions: 'M8 14V9L3 3M8 9l5-6M3 6.5V3h3.5M13 6.5V3H9.5',
+  events: 'M1.5 8h3l2-5l3 10l2-5h3',
+  theme: 'M13.5 9.5A6 6 0 1 1 6.5 2.5a5 5 0 0 0 7 7z',
+  chevron: 'M6 4l4 4l-4 4',
+} as const;
+export type IconName = keyof typeof ICONS;
+
+export function Icon({ name }: { readonly name: IconName }) {
+  return (
+    <svg class="icon" viewBox="0 0 16 16" aria-hidden="true">
+      <path d={ICONS[name]} />
+    </svg>
+  );
+}

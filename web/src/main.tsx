@@ -1,0 +1,17 @@
+/** The entry point of the dashboard (ADR 0036). */
+import './styles/tokens.css';
+import './styles/base.css';
+import { render } from 'preact';
+import { startSession } from './api/session.ts';
+import { App } from './layout/app.tsx';
+import { startClock } from './state/clock.ts';
+import { startLiveState } from './state/live.ts';
+import { startRouter } from './state/router.ts';
+import { applyTheme } from './state/theme.ts';
+
+applyTheme();
+await startSession();
+startRouter();
+startClock();
+startLiveState();
+render(<App />, document.body);

@@ -1,0 +1,36 @@
+/**
+ * The address of a view, in the fragment: `#/@eu/@munich/services/web` shows the service web of the
+ * cluster munich, which is a child of eu.
+ */
+
+export interface ViewAddress {
+  /** From the orchestrator that serves the page down to the one that it shows. */
+  readonly clusters: readonly string[];
+  /** Empty: the overview. */
+  readonly view: string;
+  /** Empty: the list. */
+  readonly name: string;
+}
+
+export function parseAddress(fragment: string): ViewAddress {
+  const parts = fragment.startsWith('#/') ? fragment.slice(2).split('/').filter(Boolean) : [];
+  const clusters = parts
+    .filter((part) => part.startsWith('@'))
+    .map((part) => decode(part.slice(1)));
+  const [view = '', name = ''] = parts.filter((part) => !part.startsWith('@')).map(decode);
+  return { clusters, view, name };
+}
+
+export function formatAddress({ clusters, view, name }: ViewAddress): string {
+  const above = clusters.map((cluster) => `@${encodeURIComponent(cluster)}`);
+  return `#/${[...above, view, encodeURIComponent(name)].filter(Boolean).join('/')}`;
+}
+
+/** Names become parts of the paths of requests, in which dots alone would lead elsewhere. */
+function decode(part: string): string {
+  try {
+    return decodeURIComponent(part).replace(/^\.+$/, '-');
+  } catch {
+    return part;
+  }
+}

@@ -1,0 +1,25 @@
+/** DB5: the time of the orchestrator, from the `Date` headers of its answers. */
+import { signal } from '@preact/signals';
+
+/** The header has whole seconds, and an answer takes time. Smaller differences are not errors. */
+const TOLERANCE_MS = 1_500;
+
+let offsetMs = 0;
+
+/** Changes once a second. */
+export const nowMs = signal(Date.now());
+
+export function startClock(): void {
+  setInterval(tick, 1_000);
+}
+
+export function observeServerTime(header: string | null): void {
+  const observedMs = Date.parse(header ?? '') + 500 - Date.now();
+  if (Number.isNaN(observedMs) || Math.abs(observedMs - offsetMs) <= TOLERANCE_MS) return;
+  offsetMs = observedMs;
+  tick();
+}
+
+function tick(): void {
+  nowMs.value = Date.now() + offsetMs;
+}

@@ -1,0 +1,75 @@
+/** The states of all things on one scale, which has a colour and a shape for each step. */
+import type { InstanceState } from '../../../src/core/model/instance-state.ts';
+import type { ChildView, InstanceView, ServiceView } from '../../../src/core/model/views.ts';
+
+/** From best to worst. busy: it changes as expected. idle: it does nothing, as expected. */
+const HEALTH_LEVELS = ['idle', 'good', 'busy', 'warning', 'bad'] as const;
+export type HealthLevel = (typeof HEALTH_LEVELS)[number];
+
+/** The props of `Badge`. */
+export interface Condition {
+  readonly health: HealthLevel;
+  readonly label: string;
+}
+
+export function severityOf(health: HealthLevel): number {
+  return HEALTH_LEVELS.indexOf(health);
+}
+
+export function worstOf(levels: Iterable<HealthLevel>): HealthLevel {
+  let worst: HealthLevel = 'idle';
+  for (const health of levels) if (severityOf(health) > severityOf(worst)) worst = health;
+  return worst;
+}
+
+const CHILDREN: Readonly<Record<ChildView['state'], HealthLevel>> = {
+  ready: 'good',
+  cordoned: 'idle',
+  draining: 'busy',
+  silent: 'warning',
+  lost: 'bad',
+  expected: 'warning',
+  free: 'idle',
+  reserved: 'busy',
+  used: 'idle',
+};
+
+export function childCondition({ state, summary }: ChildView): Condition {
+  if (state === 'ready' && summary?.isDiskFull) return { health: 'warning', label: 'disk full' };
+  return { health: CHILDREN[state], label: state };
+}
+
+const INSTANCES: Readonly<Record<InstanceState, HealthLevel>> = {
+  REQUESTED: 'warning',
+  SCHEDULED_CLUSTER: 'busy',
+  SCHEDULED_NODE: 'busy',
+  REFUSED: 'warning',
+  STARTING: 'busy',
+  RUNNING: 'good',
+  FAILED: 'bad',
+  LOST: 'bad',
+  MIGRATING: 'busy',
+  SCALING: 'busy',
+  STOPPING: 'busy',
+  TERMINATED: 'idle',
+};
+
+export function instanceCondition({ state, ready }: InstanceView): Condition {
+  if (state === 'RUNNING' && !ready) return { health: 'warning', label: 'not ready' };
+  return { health: INSTANCES[state], label: state.toLowerCase().replace('_', ' to ') };
+}
+
+const SERVICES: Readonly<Record<ServiceView['phase'], HealthLevel>> = {
+  REQUESTED: 'warning',
+  SCALING: 'busy',
+  MIGRATING: 'busy',
+  UPDATING: 'busy',
+  RUNNING: 'good',
+  FAILED: 'bad',
+  STOPPING: 'busy',
+  TERMINATED: 'idle',
+};
+
+export function serviceCondition({ phase }: ServiceView): Condition {
+  return { health: SERVICES[phase], label: phase.toLowerCase() };
+}

@@ -1,0 +1,142 @@
+/**
+ * The state of the orchestrator that the page shows, kept current by one watch. A browser opens
+ * only six connections to a host, so views share it.
+ *
+ * DB4: each watch starts from nothing, and replaces the state when it is complete.
+ */
+import { batch, computed, effect, type ReadonlySignal, signal } from '@preact/signals';
+import { backOffMs } from '../../../src/core/base/back-off.ts';
+import type {
+  ChildView,
+  EventView,
+  InstanceView,
+  ServiceView,
+  StatusView,
+} from '../../../src/core/model/views.ts';
+import { streamText } from '../api/client.ts';
+import { type RequestError, toRequestError } from '../api/error.ts';
+import { EventParser } from '../api/server-sent-events.ts';
+import { credential } from '../api/session.ts';
+import { poll } from '../api/use-answer.ts';
+import { clusterPath } from './router.ts';
+
+const KINDS = ['service', 'instance', 'child', 'event', 'task', 'queue', 'topology'] as const;
+type WatchedKind = (typeof KINDS)[number];
+type ViewsByName = Map<string, unknown>;
+
+/** Changes within this time are drawn together. */
+const DRAW_MS = 100;
+/** The orchestrator sends a heartbeat every 15 s. */
+const SILENCE_MS = 40_000;
+const RETRY_MS = { min: 250, max: 4_000 };
+const STATUS_MS = 5_000;
+const EVENTS_MAX = 2_000;
+
+const lists = signal<Partial<Record<WatchedKind, readonly unknown[]>>>({});
+
+/** Whether the state has arrived. It stays when the connection is lost. */
+export const isLoaded = signal(false);
+/** null: the state is current, or on its way. */
+export const connectionError = signal<RequestError | null>(null);
+export const status = signal<StatusView | null>(null);
+
+/** The views of one kind, in the order of their names. */
+export function watched<T>(kind: WatchedKind): ReadonlySignal<readonly T[]> {
+  return computed(() => (lists.value[kind] ?? []) as readonly T[]);
+}
+
+export const services = watched<ServiceView>('service');
+export const instances = watched<InstanceView>('instance');
+/** The nodes and clusters of this orchestrator itself. */
+export const children = watched<ChildView>('child');
+/** Oldest first. */
+export const events = watched<EventView>('event');
+
+/** `web-2` comes before `web-10`. */
+export const compareNames = new Intl.Collator('en', { numeric: true }).compare;
+
+export function startLiveState(): void {
+  effect(() => {
+    const clusters = clusterPath.value;
+    lists.value = {};
+    status.value = null;
+    isLoaded.value = false;
+    connectionError.value = null;
+    if (credential.value === null) return;
+    const stopped = new AbortController();
+    void keepWatching(clusters, stopped.signal);
+    // An open watch outlives its token. These requests notice that the token has expired.
+    const stopPolling = poll<StatusView>('/v1/status', STATUS_MS, ({ value }) => {
+      status.value = value;
+    });
+    return () => {
+      stopped.abort();
+      stopPolling();
+    };
+  });
+}
+
+async function keepWatching(clusters: readonly string[], stopped: AbortSignal): Promise<void> {
+  let failures = 0;
+  while (!stopped.aborted) {
+    const cause = await watch(clusters, stopped).catch((error: unknown) => error);
+    if (stopped.aborted) return;
+    failures = connectionError.peek() === null ? 0 : failures + 1;
+    connectionError.value = toRequestError(cause);
+    const pauseMs = backOffMs(failures, RETRY_MS.min, RETRY_MS.max);
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+  }
+}
+
+async function watch(clusters: readonly string[], stopped: AbortSignal): Promise<void> {
+  const views = new Map(KINDS.map((kind): [WatchedKind, ViewsByName] => [kind, new Map()]));
+  const changed = new Set<WatchedKind>(KINDS);
+  const parser = new EventParser();
+  const silent = new AbortController();
+  const signal = AbortSignal.any([stopped, silent.signal]);
+  const expectText = () => setTimeout(() => silent.abort(), SILENCE_MS);
+  const draw = (): void => {
+    isDrawPlanned = false;
+    if (!signal.aborted) publish(views, changed);
+  };
+  let silenceTimer = expectText();
+  let isDrawPlanned = false;
+  let isSynced = false;
+  try {
+    for await (const text of streamText(`/v1/watch?kind=${KINDS}`, { signal, clusters })) {
+      clearTimeout(silenceTimer);
+      silenceTimer = expectText();
+      for (const { event, data } of parser.push(text)) {
+        const { kind, name, view } = data as { kind: WatchedKind; name: string; view: unknown };
+        if (event === 'put') views.get(kind)?.set(name, view);
+        if (event === 'delete') views.get(kind)?.delete(name);
+        if (views.has(kind)) changed.add(kind);
+        if (event !== 'synced') continue;
+        isSynced = true;
+        draw();
+      }
+      if (!isSynced || isDrawPlanned || changed.size === 0) continue;
+      isDrawPlanned = true;
+      setTimeout(draw, DRAW_MS);
+    }
+  } finally {
+    clearTimeout(silenceTimer);
+    silent.abort();
+  }
+}
+
+function publish(views: ReadonlyMap<WatchedKind, ViewsByName>, changed: Set<WatchedKind>): void {
+  const next = { ...lists.peek() };
+  for (const [kind, byName] of views) {
+    if (!changed.delete(kind)) continue;
+    const names = [...byName.keys()].sort(compareNames);
+    if (kind === 'event')
+      for (const name of names.splice(0, names.length - EVENTS_MAX)) byName.delete(name);
+    next[kind] = names.map((name) => byName.get(name));
+  }
+  batch(() => {
+    lists.value = next;
+    isLoaded.value = true;
+    connectionError.value = null;
+  });
+}

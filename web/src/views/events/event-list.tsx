@@ -1,0 +1,57 @@
+/** Events, newest first. */
+import type { EventView } from '../../../../src/core/model/views.ts';
+import { Age } from '../../components/age.tsx';
+import { Badge } from '../../components/badge.tsx';
+import { Page } from '../../components/page.tsx';
+import { Table, type TableColumn } from '../../components/table.tsx';
+import { events } from '../../state/live.ts';
+import { clusterHref, href } from '../../state/router.ts';
+
+const COLUMNS: readonly TableColumn<EventView>[] = [
+  {
+    title: 'Age',
+    width: '4.5rem',
+    value: ({ atMs }) => -atMs,
+    cell: ({ atMs }) => <Age sinceMs={atMs} />,
+  },
+  {
+    title: 'Level',
+    width: '6.5rem',
+    isOptional: true,
+    value: ({ level }) => level,
+    cell: ({ level }) => <Badge health={level === 'info' ? 'idle' : 'warning'} label={level} />,
+  },
+  {
+    title: 'Subject',
+    width: '26%',
+    value: ({ subject }) => subject,
+    cell: ({ subject }) => <Subject subject={subject} />,
+  },
+  { title: 'Message', value: ({ message }) => message },
+];
+
+export function EventList() {
+  return (
+    <Page title="Events">
+      <EventTable events={events.value} />
+    </Page>
+  );
+}
+
+/** `events`: oldest first. */
+export function EventTable({ events }: { readonly events: readonly EventView[] }) {
+  return (
+    <Table
+      label="events"
+      rows={events.toReversed()}
+      columns={COLUMNS}
+      keyOf={({ sequence }) => sequence}
+    />
+  );
+}
+
+function Subject({ subject }: { readonly subject: string }) {
+  const [, kind, name = ''] = /^(service|instance|node|cluster)\/(.+)$/.exec(subject) ?? [];
+  if (kind === undefined) return <>{subject}</>;
+  return <a href={kind === 'cluster' ? clusterHref(name) : href(`${kind}s`, name)}>{subject}</a>;
+}

@@ -1,0 +1,18 @@
+/** All views, by the first word of their address, in the order of the navigation. */
+import type { ComponentType } from 'preact';
+import type { IconName } from '../layout/icons.tsx';
+import { EventList } from './events/event-list.tsx';
+
+interface DashboardView {
+  readonly title: string;
+  /** Without it, the view is not in the navigation. */
+  readonly icon?: IconName;
+  /** At `#/VIEW`. */
+  readonly List: ComponentType;
+  /** At `#/VIEW/NAME`. */
+  readonly Detail?: ComponentType<{ readonly name: string }>;
+}
+
+export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, DashboardView>([
+  ['events', { title: 'Events', icon: 'events', List: EventList }],
+]);
