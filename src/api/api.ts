@@ -45,6 +45,7 @@ import { objectRoutes } from './routes/objects.ts';
 import { operationRoutes } from './routes/operations.ts';
 import { poolRoutes } from './routes/pool.ts';
 import { prometheusRoutes } from './routes/prometheus.ts';
+import { readingRoutes } from './routes/readings.ts';
 import { replicaRoutes } from './routes/replicas.ts';
 import { resourceRoutes } from './routes/resources.ts';
 import { runRoutes } from './routes/runs.ts';
@@ -159,6 +160,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
   instanceRoutes(routes, context);
   debugRoutes(routes, context);
   topRoute(routes, context);
+  readingRoutes(routes, context);
   runRoutes(routes, context);
   objectRoutes(routes, context);
   childRoutes(routes, context);

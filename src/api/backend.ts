@@ -10,6 +10,7 @@ import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
 import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { ObjectView } from '../core/model/object.ts';
 import type { OperationView } from '../core/model/operation.ts';
+import type { ReadingSubject, ReadingsView } from '../core/model/readings-view.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { RunSelection, RunView } from '../core/model/run-view.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/self-organising.ts';
@@ -67,6 +68,8 @@ export interface Backend {
   child(name: string): ChildView | null;
   /** The use of its resources over time. */
   usageOf(node: string): NodeUsageView;
+  /** Empty for a subject that does not exist. */
+  readingsOf(subject: ReadingSubject): ReadingsView;
   /** Changes of topologies, oldest first. */
   operations(): readonly OperationView[];
   runs(selection: RunSelection): readonly RunView[];

@@ -18,7 +18,6 @@ import type { StoredAssignments } from '../core/agent/stored-assignments.ts';
 import { unreachable } from '../core/base/assert.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { LabelChanges } from '../core/model/labels.ts';
-import { type NodeUse, READING_MS } from '../core/model/node-use.ts';
 import type { RuntimeName } from '../core/model/service.ts';
 import { volumeOwner } from '../core/model/volume.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -43,6 +42,7 @@ import { InstanceRunner } from './instance-runner.ts';
 import { NeedLog } from './need-log.ts';
 import { NodeContentsDriver, type NodeContentsSupport } from './node-contents.ts';
 import { NodeLabels } from './node-labels.ts';
+import { NodeReadings } from './node-readings.ts';
 import { NodeRuntimes } from './node-runtimes.ts';
 import { type ObjectSocketSupport, ObjectSockets } from './object-sockets.ts';
 import { OutputReader } from './output-reader.ts';
@@ -103,6 +103,7 @@ export class AgentDriver {
   readonly #runner: InstanceRunner;
   readonly #health: HealthChecker;
   readonly #usage: UsageMeter;
+  readonly #readings: NodeReadings;
   readonly #file: AssignmentsFile;
   readonly #parentLink: ParentLink;
   /** The tasks of this node, which are no instances. */
@@ -120,8 +121,6 @@ export class AgentDriver {
   /** Resolves when the latest save has finished. */
   #saving: Promise<void> = Promise.resolve();
   #diskMeasuredMs = 0;
-  /** The minute of the last reading for the parent. */
-  #useMinute = 0;
   parentConnected = false;
   parentProblem = '';
 
@@ -181,6 +180,7 @@ export class AgentDriver {
     });
     this.#health = new HealthChecker({ ...components, runtimes: this.#runtimes, complete, output });
     this.#usage = new UsageMeter({ ...components, runtimes: this.#runtimes });
+    this.#readings = new NodeReadings({ ...components, runtimes: this.#runtimes, core: this.core });
     this.tasks = new TaskLoader(components.tasks, {
       node: this.#labels,
       artifacts: this.artifacts,
@@ -305,22 +305,13 @@ export class AgentDriver {
       this.#handle({
         type: 'loadMeasured',
         load: meter.load(),
-        use: this.#measureUse(),
+        ...this.#readings.take(),
         roundTripMs: parent.roundTripMs?.(),
         position: meter.position?.(),
       });
       if (Math.abs(clock.nowMs() - this.#diskMeasuredMs) >= MEASURE_DISK_MS) this.#measureDisk();
       this.#handle({ type: 'timePassed' });
     });
-  }
-
-  /** On the minute, so that the parent gets exactly one reading for each. */
-  #measureUse(): NodeUse | undefined {
-    const { clock, meter } = this.#components;
-    const minute = Math.floor(clock.nowMs() / READING_MS);
-    if (minute === this.#useMinute) return undefined;
-    this.#useMinute = minute;
-    return meter.nodeUse();
   }
 
   #measureDisk(): void {

@@ -12,6 +12,7 @@ import { versionOf } from '../core/model/features.ts';
 import type { TokenRecord } from '../core/model/membership.ts';
 import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { OperationView } from '../core/model/operation.ts';
+import type { ReadingSubject, ReadingsView } from '../core/model/readings-view.ts';
 import type { GroupView } from '../core/model/replicas.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { RunSelection, RunView } from '../core/model/run-view.ts';
@@ -238,6 +239,11 @@ export class OrchestratorBackend {
   usageOf(node: string): NodeUsageView {
     const { nowMs, uses } = this.#context();
     return uses.view(node, nowMs);
+  }
+
+  readingsOf(subject: ReadingSubject): ReadingsView {
+    const { nowMs, readings } = this.#context();
+    return readings.view(subject, nowMs);
   }
 
   operations(): readonly OperationView[] {

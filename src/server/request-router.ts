@@ -32,7 +32,7 @@ const LOCAL_PATHS = new Set([
 /** So are files of artifacts, which children and other replicas fetch with their certificates. */
 const BLOB_PATH = /^\/v1\/(?:children|replicas)\/blobs(?:\/|$)/;
 /** On demand, the replica with which the node is connected answers this. */
-const USAGE_PATH = /^\/v1\/nodes\/([^/]+)\/usage$/;
+const USAGE_PATH = /^\/v1\/(?:nodes\/([^/]+)\/usage|readings\/nodes\/([^/]+))$/;
 /** Enough for some elections, with back-off if several gateways want to lead at once. */
 const LEAD_TIMEOUT_MS = 8_000;
 const ELECTION_TIMEOUT_MS = 1_000;
@@ -116,7 +116,8 @@ export class RequestRouter {
   async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { core, group, handler } = this.#components;
     const [path = '', query = ''] = (request.url ?? '').split('?', 2);
-    const [, node] = this.#leadership === 'on-demand' ? (USAGE_PATH.exec(path) ?? []) : [];
+    const usage = this.#leadership === 'on-demand' ? USAGE_PATH.exec(path) : null;
+    const node = usage?.[1] ?? usage?.[2];
     if (LOCAL_PATHS.has(path) || BLOB_PATH.test(path)) handler(request, response);
     else if (node !== undefined) await this.#serveUsage(node, request, response);
     else if (!core.leads) await this.#routeWithoutLeading(request, response);

@@ -4,8 +4,8 @@
  */
 import { readFileSync, statfsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
-import { availableParallelism, hostname, totalmem } from 'node:os';
-import type { NodeUse } from '../../core/model/node-use.ts';
+import { availableParallelism, hostname, loadavg, totalmem } from 'node:os';
+import { LOAD_MAX_PERCENT, type NodeUse } from '../../core/model/node-use.ts';
 import type { ResourceUse } from '../../core/model/self-organising.ts';
 import type { Position } from '../../core/model/service.ts';
 import type { MachineInventory, Meter } from '../../ports/meter.ts';
@@ -111,7 +111,8 @@ export class OsMeter implements Meter {
     const now = readCpuTimes();
     const use = this.#useSince(this.#lastNodeUse, now);
     this.#lastNodeUse = now;
-    return use;
+    const load = this.#file?.read().cpu ?? (loadavg()[0] ?? 0) / availableParallelism();
+    return { ...use, load: Math.min(LOAD_MAX_PERCENT, Math.round(load * 100)) };
   }
 
   position(): Position | undefined {

@@ -145,6 +145,8 @@ export class MemoryBackend implements Backend {
   children = () => [...this.#children.values()];
   child = (name: string) => this.#children.get(name) ?? null;
   usageOf = (node: string) => this.usages.get(node) ?? { ...NO_USAGE, name: node };
+  readingsOf: Backend['readingsOf'] = (subject) =>
+    this.#core.viewContext(0).readings.view(subject, 0);
   operations = () => [...this.#core.state.formations.operations.values()].map(operationView);
   pool = () => this.freeNodes;
   tokens = () => [...this.#tokens.values()];

@@ -191,6 +191,7 @@ export class Agent {
       case 'loadMeasured':
         this.#resources.loadMeasured(input);
         if (input.use) this.#parent.useMeasured(input.use);
+        if (input.readings) this.#parent.readings = input.readings;
         return;
       case 'diskMeasured':
         this.#resources.diskMeasured(input.freeBytes);

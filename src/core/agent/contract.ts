@@ -7,6 +7,7 @@ import type { CheckKind } from '../model/health.ts';
 import type { Assignment, DesiredMessage, Endpoint, UpMessage } from '../model/messages.ts';
 import type { ContentsReport } from '../model/node-contents.ts';
 import type { NodeUse } from '../model/node-use.ts';
+import type { ChildReadings } from '../model/readings.ts';
 import type { ResourceUse, UserConnections } from '../model/self-organising.ts';
 import type { Position, RuntimeName } from '../model/service.ts';
 import type { ResourceVector } from '../model/summary.ts';
@@ -97,6 +98,7 @@ export type AgentInput =
       readonly type: 'loadMeasured';
       readonly load: number;
       readonly use?: NodeUse | undefined;
+      readonly readings?: ChildReadings | undefined;
       readonly roundTripMs?: number | undefined;
       readonly position?: Position | undefined;
     }

@@ -5,6 +5,7 @@
 import type { DesiredMessage, InstanceReport } from '../model/messages.ts';
 import type { ContentsReport } from '../model/node-contents.ts';
 import type { NodeUse } from '../model/node-use.ts';
+import type { ChildReadings } from '../model/readings.ts';
 import type { TaskReport } from '../model/task-messages.ts';
 import { type ChildStatus, type DesiredUpdate, UplinkSession } from '../uplink/uplink-session.ts';
 import type { EmitEffect } from './contract.ts';
@@ -21,6 +22,7 @@ export class NodeUplink {
   readonly #latest = new Map<string, InstanceReport>();
   taskReports: ReadonlyMap<string, TaskReport> | undefined;
   contents: readonly ContentsReport[] | undefined;
+  readings: ChildReadings | undefined;
   #use: NodeUse | undefined;
 
   constructor(
@@ -80,7 +82,7 @@ export class NodeUplink {
     for (const { id, report } of this.#instances.values()) this.#latest.set(id, report);
     const { epoch, version } = this.#desired;
     const summary = this.#resources.summary();
-    const { contents, taskReports: tasks } = this;
-    return { epoch, version, summary, instances: this.#latest, use: this.#use, contents, tasks };
+    const { contents, latest: instances, readings, taskReports: tasks } = this;
+    return { epoch, version, summary, instances, use: this.#use, readings, contents, tasks };
   }
 }

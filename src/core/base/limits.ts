@@ -13,6 +13,7 @@ import { etcdLimits } from './etcd-limits.ts';
 import { formationLimits } from './formation-limits.ts';
 import { gossipLimits } from './gossip-limits.ts';
 import { logLimits } from './log-limits.ts';
+import { readingLimits } from './reading-limits.ts';
 import { taskLimits } from './task-limits.ts';
 import { upgradeLimits } from './upgrade-limits.ts';
 import { userLimits } from './user-limits.ts';
@@ -378,6 +379,7 @@ export const limits = {
   ...userLimits,
   ...gossipLimits,
   ...debugLimits,
+  ...readingLimits,
   /** Mistakes that an error lists. Protects the reader, and the size of the response. */
   errorDetails: 50,
 } as const;

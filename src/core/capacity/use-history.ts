@@ -1,7 +1,4 @@
-/**
- * The readings of one node over time, in three bytes for each minute: 24 hours take 4 kB. A minute
- * without a reading is a gap, so the position of a reading gives its time.
- */
+/** The readings of one node over time, in four bytes for each minute: 24 hours take 6 kB. */
 import {
   type NodeUsageView,
   type NodeUse,
@@ -11,35 +8,36 @@ import {
   type UseFigures,
   type UseSeries,
 } from '../model/node-use.ts';
+import { GAP, MinuteRows } from './minute-rows.ts';
 
-/** No percentage has this value. */
-const GAP = 255;
-const WIDTH = USED_RESOURCES.length;
+/** The resources, and the load. */
+const WIDTH = USED_RESOURCES.length + 1;
 const READINGS_PER_HOUR = 3_600_000 / READING_MS;
 
 export class UseHistory {
-  /** The resources of each minute side by side, the newest last. */
-  #bytes = new Uint8Array(0);
-  /** The minutes since the first reading, as far as there is room for them. */
-  #minutes = 0;
-  #lastReadingMs = 0;
+  readonly #rows = new MinuteRows(WIDTH);
 
-  /** `retentionMs`: how long readings are kept from now on. */
+  /**
+   * After a reconnection, the last reading comes again, and the next one replaces it.
+   * `retentionMs`: how long readings are kept from now on.
+   */
   add(use: NodeUse, nowMs: number, retentionMs: number): void {
-    this.#resize(Math.max(1, Math.ceil(retentionMs / READING_MS)) * WIDTH);
-    const passed = Math.round((nowMs - this.#lastReadingMs) / READING_MS);
-    // If the clock was set back, time goes on from here.
-    const minutes = this.#minutes === 0 || passed < 0 ? 1 : passed;
-    // After a reconnection, the last reading comes again. The next one then replaces it.
-    if (minutes > 0) this.#pass(minutes, nowMs);
-    this.#bytes.set([use.cpu, use.memory, use.disk], this.#bytes.length - WIDTH);
+    this.#rows.add([use.cpu, use.memory, use.disk, use.load ?? GAP], nowMs, retentionMs);
+  }
+
+  get lastReadingMs(): number {
+    return this.#rows.lastMs;
+  }
+
+  /** One for each minute until `lastReadingMs`. */
+  all(): (NodeUse | null)[] {
+    return this.#rows.rows().map((row) => row && useIn(row));
   }
 
   /** The present use. Null if the last reading is too old for that. */
   latest(nowMs: number): NodeUse | null {
-    if (this.#minutes === 0 || nowMs - this.#lastReadingMs > 2 * READING_MS) return null;
-    const [cpu = 0, memory = 0, disk = 0] = this.#bytes.subarray(-WIDTH);
-    return { cpu, memory, disk };
+    if (this.#rows.minutes === 0 || nowMs - this.lastReadingMs > 2 * READING_MS) return null;
+    return useIn(this.#rows.bytes.subarray(-WIDTH));
   }
 
   /**
@@ -47,13 +45,13 @@ export class UseHistory {
    * or half of them are missing.
    */
   recentMean(resource: UsedResource, minutes: number, nowMs: number): number | null {
-    const wanted = Math.min(minutes, this.#bytes.length / WIDTH);
-    if (this.#minutes < wanted || this.latest(nowMs) === null) return null;
+    const wanted = Math.min(minutes, this.#rows.bytes.length / WIDTH);
+    if (this.#rows.minutes < wanted || this.latest(nowMs) === null) return null;
     // Written out, because alerts call it for every node.
     let sum = 0;
     let known = 0;
-    for (let at = this.#first(resource, wanted); at < this.#bytes.length; at += WIDTH) {
-      const byte = this.#bytes[at] ?? GAP;
+    for (let at = this.#first(resource, wanted); at < this.#rows.bytes.length; at += WIDTH) {
+      const byte = this.#rows.bytes[at] ?? GAP;
       if (byte === GAP) continue;
       sum += byte;
       known += 1;
@@ -62,48 +60,29 @@ export class UseHistory {
   }
 
   view(nowMs: number): Pick<NodeUsageView, 'lastReadingMs' | 'use'> {
-    if (this.#minutes === 0) return { lastReadingMs: null, use: null };
-    const minutesAgo = Math.max(0, Math.floor((nowMs - this.#lastReadingMs) / READING_MS));
+    if (this.#rows.minutes === 0) return { lastReadingMs: null, use: null };
+    const minutesAgo = Math.max(0, Math.floor((nowMs - this.lastReadingMs) / READING_MS));
+    const uses = this.all();
     const series = (resource: UsedResource): UseSeries => {
-      const readings = this.#readings(resource, this.#minutes);
+      const readings = uses.map((use) => use?.[resource] ?? null);
       const first = readings.length - Math.max(0, READINGS_PER_HOUR - minutesAgo);
       const lastHour = figuresOf(readings.slice(Math.max(0, first)));
       return { lastHour, all: figuresOf(readings), readings };
     };
     return {
-      lastReadingMs: this.#lastReadingMs,
+      lastReadingMs: this.lastReadingMs,
       use: { cpu: series('cpu'), memory: series('memory'), disk: series('disk') },
     };
   }
 
-  #pass(minutes: number, nowMs: number): void {
-    this.#bytes.copyWithin(0, minutes * WIDTH);
-    this.#bytes.fill(GAP, -minutes * WIDTH);
-    this.#minutes = Math.min(this.#minutes + minutes, this.#bytes.length / WIDTH);
-    this.#lastReadingMs = nowMs;
-  }
-
-  #resize(length: number): void {
-    if (this.#bytes.length === length) return;
-    const kept = this.#bytes.subarray(-length);
-    this.#bytes = new Uint8Array(length).fill(GAP);
-    this.#bytes.set(kept, length - kept.length);
-    this.#minutes = Math.min(this.#minutes, length / WIDTH);
-  }
-
   /** Where the readings of the last minutes begin. */
   #first(resource: UsedResource, minutes: number): number {
-    return this.#bytes.length - minutes * WIDTH + USED_RESOURCES.indexOf(resource);
+    return this.#rows.bytes.length - minutes * WIDTH + USED_RESOURCES.indexOf(resource);
   }
+}
 
-  #readings(resource: UsedResource, minutes: number): (number | null)[] {
-    const readings: (number | null)[] = [];
-    for (let at = this.#first(resource, minutes); at < this.#bytes.length; at += WIDTH) {
-      const byte = this.#bytes[at] ?? GAP;
-      readings.push(byte === GAP ? null : byte);
-    }
-    return readings;
-  }
+function useIn([cpu = 0, memory = 0, disk = 0, load = GAP]: Uint8Array): NodeUse {
+  return load === GAP ? { cpu, memory, disk } : { cpu, memory, disk, load };
 }
 
 /** Null without any reading. */

@@ -23,6 +23,7 @@ import { labelChangesSchema } from './labels.ts';
 import { contentsOrdersSchema, contentsReportSchema } from './node-contents.ts';
 import { nodeUseSchema } from './node-use.ts';
 import { closedPortSchema, publishedAddressesSchema, publishedPortSchema } from './publish.ts';
+import { childReadingsSchema } from './readings.ts';
 import { capacityGridSchema, instanceUsageSchema } from './self-organising.ts';
 import { nameSchema, type PortSpec } from './service.ts';
 import { storedSpecSchema, writeSpec } from './stored-spec.ts';
@@ -196,6 +197,8 @@ export const reportSchema = z.strictObject({
   publishedAt: z.optional(publishedAddressesSchema),
   /** From a node, with its first heartbeat after each measurement. Older parents do not know it. */
   use: z.optional(nodeUseSchema),
+  /** What its instances use, and a cluster as a whole. As with `use`. */
+  readings: z.optional(childReadingsSchema),
 });
 export type Report = z.output<typeof reportSchema>;
 

@@ -9,8 +9,17 @@ export type UsedResource = (typeof USED_RESOURCES)[number];
 
 const percent = z.int().check(z.minimum(0), z.maximum(100));
 
+/** A higher load counts as this one, so that it fits into a byte. */
+export const LOAD_MAX_PERCENT = 250;
+
 /** In percent: the mean of the CPU since the reading before, and the present use of the others. */
-export const nodeUseSchema = z.strictObject({ cpu: percent, memory: percent, disk: percent });
+export const nodeUseSchema = z.strictObject({
+  cpu: percent,
+  memory: percent,
+  disk: percent,
+  /** The load average of the last minute for each core. Earlier releases do not report it. */
+  load: z.optional(z.int().check(z.minimum(0), z.maximum(LOAD_MAX_PERCENT))),
+});
 export type NodeUse = z.output<typeof nodeUseSchema>;
 
 /** The time between two readings. */

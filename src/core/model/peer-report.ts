@@ -11,6 +11,7 @@ import { gossipAddressSchema } from './gossip.ts';
 import { instanceReportSchema } from './messages.ts';
 import { contentsReportSchema } from './node-contents.ts';
 import { nodeUseSchema } from './node-use.ts';
+import { childReadingsSchema } from './readings.ts';
 import { nameSchema } from './service.ts';
 import { summarySchema } from './summary.ts';
 import { taskReportSchema } from './task-messages.ts';
@@ -32,6 +33,7 @@ const childReportSchema = z.strictObject({
   contents: z.optional(z.array(contentsReportSchema)),
   /** Of a node: its last reading. */
   use: z.optional(nodeUseSchema),
+  readings: z.optional(childReadingsSchema),
   /** The alerts that should fire for it because of its readings, with the amounts in percent. */
   alerts: z.optional(z.record(nameSchema, z.nullable(z.number()))),
 });

@@ -67,11 +67,12 @@ export class AlertRounds implements Rounds {
 
   /** On demand: adds what the other replicas need to know of the nodes of this one. */
   complete(report: PeerReport): PeerReport {
-    const { nowMs, uses } = this.#context;
+    const { nowMs, readings, uses } = this.#context;
     const alertsOf = alertsByUse(this.#context);
     const children = report.children.map((child) => ({
       ...child,
       use: uses.of(child.name)?.latest(nowMs) ?? undefined,
+      readings: readings.reportOf(child.name, nowMs),
       alerts: alertsOf(child.name),
     }));
     return { ...report, children };

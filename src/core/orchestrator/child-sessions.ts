@@ -97,7 +97,7 @@ export class ChildSessions {
   }
 
   #reportReceived(member: ChildState, link: ObservedChild, report: Report): void {
-    const { feed, nowMs, observations, uses } = this.#context;
+    const { feed, nowMs, observations, readings } = this.#context;
     const { name } = member.record;
     const { summary, version } = link;
     const before = report.changed.map(({ id }) => link.instances.get(id));
@@ -110,7 +110,7 @@ export class ChildSessions {
     if (report.contents) this.contents.reported(report.contents);
     if (report.published) this.#context.published.closedAt(name, report.published);
     if (report.publishedAt) this.#context.published.addresses.noteReport(name, report.publishedAt);
-    if (report.use) uses.reported(name, report.use, nowMs);
+    readings.reported(name, report, nowMs);
     const hasNewVersion = link.version > version;
     if (hasNewVersion) this.#versionAcknowledged(name, version, link.version);
     if (report.formation) feed.childChanged(name);

@@ -107,6 +107,7 @@ export class ClusterStatus {
       published: context.published.closedForParent,
       publishedAt: context.published.addresses.forParent,
       tasks: this.#tasks.reports,
+      readings: context.readings.forParent,
     };
   }
 

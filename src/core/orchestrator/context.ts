@@ -12,6 +12,7 @@ import type { OrchestratorEffect, OrchestratorInit } from './contract.ts';
 import { NodeUses } from './node-uses.ts';
 import { Observations } from './observations.ts';
 import { PublishedPorts } from './published-ports.ts';
+import { ReadingSums } from './reading-sums.ts';
 import type { ScalingStatus } from './scaling-watch.ts';
 import { OrchestratorState } from './state.ts';
 import { UserContext } from './user-context.ts';
@@ -32,6 +33,7 @@ export class OrchestratorContext {
   /** What a cluster reports about the tasks of its parent. */
   readonly parentTasks: ParentReports;
   readonly uses: NodeUses;
+  readonly readings: ReadingSums;
   readonly gossip: ClusterGossip;
   readonly published: PublishedPorts;
   /** By ScalingPolicy. */
@@ -53,6 +55,7 @@ export class OrchestratorContext {
     this.users = new UserContext(init.positionOf);
     this.uses = new NodeUses(this.state, this.feed);
     this.observations = new Observations((id) => this.state.instances.has(id));
+    this.readings = new ReadingSums(this);
     this.gossip = new ClusterGossip(this);
     this.published = new PublishedPorts(this);
     for (const event of init.events ?? []) {
@@ -95,8 +98,8 @@ export class OrchestratorContext {
   }
 
   viewContext(nowMs: number, refusals: ViewContext['refusals']): ViewContext {
-    const { observations, published, scaling, state, uses } = this;
-    return { state, observations, published, uses, refusals, scaling, nowMs };
+    const { observations, published, readings, scaling, state, uses } = this;
+    return { state, observations, published, uses, readings, refusals, scaling, nowMs };
   }
 
   emit(effect: OrchestratorEffect): void {

@@ -37,16 +37,13 @@ export class NodeUses {
   reported(node: string, use: NodeUse, nowMs: number): void {
     const history = this.#histories.get(node) ?? new UseHistory();
     this.#histories.set(node, history);
-    history.add(use, nowMs, this.#retentionMs);
+    history.add(use, nowMs, this.retentionMs);
   }
 
-  /** On demand: with each report, the latest reading of the nodes of another replica. */
-  peerReported({ children }: PeerReport, nowMs: number): void {
-    for (const { alerts, name, use } of children) {
-      if (!this.#state.children.has(name)) continue;
-      if (alerts) this.#alertsAtPeers.set(name, alerts);
-      if (use) this.reported(name, use, nowMs);
-    }
+  /** On demand: with each report, the alerts for the nodes of another replica. */
+  peerReported({ children }: PeerReport): void {
+    for (const { alerts, name } of children)
+      if (alerts && this.#state.children.has(name)) this.#alertsAtPeers.set(name, alerts);
   }
 
   /** An alert has changed, so the reports are outdated. Replicas that disagree report again. */
@@ -64,10 +61,10 @@ export class NodeUses {
 
   view(name: string, nowMs: number): NodeUsageView {
     const history = this.#histories.get(name) ?? new UseHistory();
-    return { name, retentionMs: this.#retentionMs, ...history.view(nowMs) };
+    return { name, retentionMs: this.retentionMs, ...history.view(nowMs) };
   }
 
-  get #retentionMs(): number {
+  get retentionMs(): number {
     const { metrics } = cleanupPolicyOf(this.#state);
     return metrics ?? this.#state.formations.own?.retention ?? RETENTION_MS;
   }

@@ -104,9 +104,11 @@ export class OnDemandRole implements LeadershipRole {
   }
 
   peerReported(peer: string, report: PeerReport): void {
-    const { feed, nowMs, observations, state, uses } = this.#context;
-    uses.peerReported(report, nowMs);
+    const { feed, nowMs, observations, readings, state, uses } = this.#context;
+    uses.peerReported(report);
     const isMember = (name: string): boolean => state.children.has(name);
+    for (const child of report.children)
+      if (isMember(child.name)) readings.reported(child.name, child, nowMs);
     if (!observations.peerReported(peer, report, nowMs, isMember)) return;
     feed.childrenChanged(nowMs);
     feed.nodeContentsChanged();

@@ -370,6 +370,7 @@ export class Orchestrator {
     for (const rounds of this.#allRounds) if (rounds !== this.#formationRounds) rounds.resume();
     this.#children.timePassed();
     this.#siblings.timePassed();
+    this.#context.readings.timePassed(nowMs);
     this.#role.requestLeadForParent?.();
     if (this.#parent.isOpen && this.#features.areNew)
       this.#context.emit({ type: 'restartUplink', reason: 'all replicas are upgraded' });

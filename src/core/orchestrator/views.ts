@@ -11,6 +11,7 @@ import type { NodeUses } from './node-uses.ts';
 import type { Observations } from './observations.ts';
 import { isForEachPlace } from './places.ts';
 import type { PublishedPorts } from './published-ports.ts';
+import type { ReadingSums } from './reading-sums.ts';
 import type { InstanceRecord } from './records.ts';
 import type { ScalingStatus } from './scaling-watch.ts';
 import { parentKey } from './services.ts';
@@ -21,6 +22,7 @@ export interface ViewContext {
   readonly state: OrchestratorState;
   readonly observations: Observations;
   readonly uses: NodeUses;
+  readonly readings: ReadingSums;
   readonly published: PublishedPorts;
   readonly nowMs: number;
   /** For each instance without a place, the reason of each candidate. */
@@ -28,7 +30,7 @@ export interface ViewContext {
   /** By ScalingPolicy. */
   readonly scaling: ReadonlyMap<string, ScalingStatus>;
 }
-type InstanceContext = Omit<ViewContext, 'uses' | 'published' | 'scaling'>;
+type InstanceContext = Omit<ViewContext, 'uses' | 'readings' | 'published' | 'scaling'>;
 
 const LEAVING_REASON = {
   scaling: 'fewer replicas are wanted',

@@ -26,6 +26,7 @@ import { UPLINK_VERSION } from '../model/messages.ts';
 import type { ContentsReport } from '../model/node-contents.ts';
 import type { NodeUse } from '../model/node-use.ts';
 import type { PortFailure, PublishedAddress } from '../model/publish.ts';
+import type { ChildReadings } from '../model/readings.ts';
 import { firstThatFit } from '../model/result-size.ts';
 import type { Summary } from '../model/summary.ts';
 import type { TaskReport } from '../model/task-messages.ts';
@@ -51,6 +52,8 @@ export interface ChildStatus {
   readonly publishedAt?: readonly PublishedAddress[] | undefined;
   /** Of a node: the last reading. A new one waits for the next heartbeat. */
   readonly use?: NodeUse | undefined;
+  /** As with `use`. */
+  readonly readings?: ChildReadings | undefined;
 }
 
 /** One change of the child's desired state. */
@@ -90,6 +93,7 @@ export class UplinkSession {
   #sentPublished: readonly PortFailure[] | undefined;
   #sentPublishedAt: readonly PublishedAddress[] | undefined;
   #sentUse: NodeUse | undefined;
+  #sentReadings: ChildReadings | undefined;
   #lastHeartbeatMs = 0;
   /** The assignments so far of a whole desired state that comes in several messages. */
   #partialState: Assignment[] | null = null;
@@ -120,7 +124,7 @@ export class UplinkSession {
     this.#sequence = 0;
     this.#partialState = null;
     this.#desiredVersion = status.version;
-    this.#sentUse = undefined;
+    this.#sentUse = this.#sentReadings = undefined;
     this.#lastHeartbeatMs = nowMs;
     this.#noteSent(status);
     return {
@@ -219,8 +223,14 @@ export class UplinkSession {
     if (hasNewContents) report.contents = [...(status.contents ?? [])];
     if (hasNewPublished) report.published = [...(status.published ?? [])];
     if (hasNewPublishedAt) report.publishedAt = [...(status.publishedAt ?? [])];
-    if (status.use && status.use !== this.#sentUse) report.use = this.#sentUse = status.use;
+    this.#addMeasurements(report, status);
     return report;
+  }
+
+  #addMeasurements(report: Report, { readings, use }: ChildStatus): void {
+    if (use && use !== this.#sentUse) report.use = this.#sentUse = use;
+    if (readings && readings !== this.#sentReadings)
+      report.readings = this.#sentReadings = readings;
   }
 
   /** When the next heartbeat is due if nothing changes before. */

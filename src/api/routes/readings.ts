@@ -1,0 +1,47 @@
+/** What nodes, clusters and services have used, by the minute (docs/dashboard.md). */
+import { CodedError } from '../../core/model/errors.ts';
+import { READINGS_PATH, readingsViewSchema } from '../../core/model/readings-view.ts';
+import type { Api, RouteContext } from '../context.ts';
+import { nameParamsSchema, readParamsSchema } from '../schemas.ts';
+
+const response = { 200: readingsViewSchema };
+const OPERATIONS = [
+  ['node', 'getNodeReadings'],
+  ['cluster', 'getClusterReadings'],
+  ['service', 'getServiceReadings'],
+] as const;
+
+export function readingRoutes(api: Api, { backend }: RouteContext): void {
+  api.get(
+    READINGS_PATH,
+    {
+      schema: {
+        operationId: 'getReadings',
+        summary: 'Returns the CPU, memory, disk and load of all nodes together, by the minute',
+        tags: ['system'],
+        response,
+      },
+    },
+    () => backend.readingsOf({ kind: 'all' }),
+  );
+  for (const [kind, operationId] of OPERATIONS)
+    api.get(
+      `${READINGS_PATH}/${kind}s/:name`,
+      {
+        schema: {
+          operationId,
+          summary: `Returns the CPU, memory, disk and load of a ${kind}, by the minute`,
+          tags: [`${kind}s`],
+          params: kind === 'service' ? readParamsSchema : nameParamsSchema,
+          response,
+        },
+        config: { errors: ['not_found'] },
+      },
+      ({ params: { name } }) => {
+        const exists =
+          kind === 'service' ? backend.service(name) : backend.child(name)?.kind === kind;
+        if (!exists) throw new CodedError('not_found', `${kind} ${name}`);
+        return backend.readingsOf({ kind, name });
+      },
+    );
+}

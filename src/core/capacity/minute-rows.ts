@@ -1,0 +1,56 @@
+/**
+ * A row of bytes for each minute, the newest last. A minute without a row is a gap, so the position
+ * of a row gives its time.
+ */
+import { READING_MS } from '../model/node-use.ts';
+
+/** Fills the rows of gaps. No percentage has this value. */
+export const GAP = 255;
+
+export class MinuteRows {
+  readonly #width: number;
+  bytes = new Uint8Array(0);
+  /** The minutes since the first row, as far as there is room for them. */
+  minutes = 0;
+  /** When the newest row began. */
+  lastMs = 0;
+
+  /** `width`: the bytes of a row. */
+  constructor(width: number) {
+    this.#width = width;
+  }
+
+  /** Replaces a row of the same minute. `retentionMs`: how long rows are kept from now on. */
+  add(row: readonly number[], nowMs: number, retentionMs: number): void {
+    this.#resize(Math.max(1, Math.ceil(retentionMs / READING_MS)) * this.#width);
+    const passed = Math.round((nowMs - this.lastMs) / READING_MS);
+    // If the clock was set back, time goes on from here.
+    const minutes = this.minutes === 0 || passed < 0 ? 1 : passed;
+    if (minutes > 0) this.#pass(minutes, nowMs);
+    this.bytes.set(row, this.bytes.length - this.#width);
+  }
+
+  /** Oldest first. The first byte of a row tells whether it is a gap. */
+  rows(): (Uint8Array | null)[] {
+    const first = this.bytes.length - this.minutes * this.#width;
+    return Array.from({ length: this.minutes }, (_, minute) => {
+      const at = first + minute * this.#width;
+      return this.bytes[at] === GAP ? null : this.bytes.subarray(at, at + this.#width);
+    });
+  }
+
+  #pass(minutes: number, nowMs: number): void {
+    this.bytes.copyWithin(0, minutes * this.#width);
+    this.bytes.fill(GAP, -minutes * this.#width);
+    this.minutes = Math.min(this.minutes + minutes, this.bytes.length / this.#width);
+    this.lastMs = nowMs;
+  }
+
+  #resize(length: number): void {
+    if (this.bytes.length === length) return;
+    const kept = this.bytes.subarray(-length);
+    this.bytes = new Uint8Array(length).fill(GAP);
+    this.bytes.set(kept, length - kept.length);
+    this.minutes = Math.min(this.minutes, length / this.#width);
+  }
+}
