@@ -20,6 +20,7 @@ ip:iproute2
 setpriv:util-linux
 dig:bind9-dnsutils
 chromium:chromium
+qemu-system-x86_64:qemu-system-x86
 '
 # Only `npm run test:long` needs these.
 [ "${TENDRIL_TEST_SERIES:-}" != long ] || tools="$tools
@@ -28,6 +29,8 @@ caddy:caddy
 prometheus:prometheus
 debootstrap:debootstrap
 systemd-nspawn:systemd-container
+qemu-system-aarch64:qemu-system-arm
+qemu-img:qemu-utils
 "
 
 programs=''
@@ -49,7 +52,11 @@ if ! unshare --mount --net true 2>/dev/null; then
   fi
   exit 1
 fi
-[ -n "$programs" ] || exit 0
+fetch_kernel() { sh "$(dirname "$0")/fetch-guest-kernel.sh" >/dev/null; }
+if [ -z "$programs" ]; then
+  fetch_kernel
+  exit
+fi
 
 if ! command -v apt-get >/dev/null 2>&1; then
   echo "The tests need these programs, which are missing:$programs" >&2
@@ -76,3 +83,4 @@ said=$( (install || { apt-get update -qq && install; }) 2>&1) || {
   echo "That failed. Install them by hand: apt-get update && apt-get install --no-install-recommends$packages" >&2
   exit 1
 }
+fetch_kernel

@@ -44,6 +44,7 @@ const MINIMAL: Readonly<Record<string, object>> = {
   process: { command: ['x'], uses: [{ service: 'x' }] },
   python: { script: 'x', uses: [{ service: 'x' }] },
   javascript: { script: 'x', uses: [{ service: 'x' }] },
+  vm: { kernel: 'x', ports: [{ containerPort: 80 }], files: [], objects: [] },
   container: {
     ...{ image: 'x', uses: [{ service: 'x' }], mounts: [{ source: '/a', target: '/b' }] },
     ...{ devices: [{ source: '/dev/a' }], capabilities: {} },

@@ -17,6 +17,7 @@ import { createJavaScriptRuntime } from '../adapters/native/module-runtimes.ts';
 import { createProcessRuntime } from '../adapters/native/process.ts';
 import { endProcesses } from '../adapters/native/process-tree.ts';
 import { createPythonRuntime } from '../adapters/native/python.ts';
+import { createVmRuntime } from '../adapters/native/vm/vm-runtime.ts';
 import { FileVolumeFolders } from '../adapters/native/volume-folders.ts';
 import { Nftables } from '../adapters/nftables/nftables.ts';
 import type { LoadFile } from '../adapters/os-meter/load-file.ts';
@@ -347,6 +348,7 @@ function createRuntimes(
     createProcessRuntime({ clock }, { directory: join(directory, 'process'), ...native }),
     createPythonRuntime({ clock }, { directory: join(directory, 'python'), ...native }),
     createJavaScriptRuntime({ clock }, { directory: join(directory, 'javascript'), ...native }),
+    createVmRuntime({ clock }, { directory: join(directory, 'vm'), ...native }),
     new ContainerRuntime(
       {
         ...{ clock, images },

@@ -13,6 +13,7 @@ const REQUESTS: Readonly<Record<Ability, object>> = {
   receiveSignals: { files: [{ path: 'a', text: '', onChange: 'signal' }] },
   execute: { health: { liveness: { command: ['true'] } } },
   useVolumes: { volumes: [{ name: 'data', path: 'data' }] },
+  useFiles: { configs: [{ name: 'web', folder: 'conf' }] },
 };
 
 export function refusalCases(runtime: RuntimeName, programs: () => Programs): void {
@@ -21,9 +22,10 @@ export function refusalCases(runtime: RuntimeName, programs: () => Programs): vo
     it(`refuses a service that needs to ${ABILITIES[ability]}, with the alternative`, () => {
       const spec = { ...programs().tick(), ...REQUESTS[ability] };
       const service = { apiVersion: API_VERSION, kind: 'Service', metadata: { name: 'a' }, spec };
-      expect(serviceSchema.safeParse(service).error?.issues.map(({ message }) => message)).toEqual([
+      const { issues = [] } = serviceSchema.safeParse(service).error ?? {};
+      expect(issues.map(({ message }) => message)).toContainEqual(
         expect.stringMatching(`^runtime ${runtime} cannot ${ABILITIES[ability]}; \\w+`),
-      ]);
+      );
     });
   }
 }

@@ -27,22 +27,32 @@ export function marks(nodeUid: string, runtime: RuntimeName, id?: string): Recor
 }
 
 export function instanceEnvironment(
-  { assignment, secrets, hostPorts }: Omit<StartRequest, 'address'>,
+  request: Omit<StartRequest, 'address'>,
   nodeUid: string,
   { user, folders }: RunAs,
+  variables = serviceEnvironment(request),
 ): Record<string, string> {
-  const { id, service, spec } = assignment;
-  const environment: Record<string, string> = {
+  const { id, spec } = request.assignment;
+  return {
     PATH: nodePath(),
     HOME: user === null ? process.env.HOME || '/' : (user.home ?? folders.work),
     LANG: process.env.LANG || 'C.UTF-8',
-    ...secrets?.env,
-    ...spec.env,
+    ...variables,
+    ...marks(nodeUid, spec.runtime, id),
   };
+}
+
+/** The variables that do not depend on the node. */
+export function serviceEnvironment({
+  assignment: { service, spec },
+  secrets,
+  hostPorts,
+}: Omit<StartRequest, 'address'>): Readonly<Record<string, string>> {
+  const environment: Record<string, string> = { ...secrets?.env, ...spec.env };
   for (const [index, { name }] of spec.ports.entries()) {
     const port = String(hostPorts[name]);
     if (index === 0) environment.PORT = port;
     environment[`PORT_${name.toUpperCase().replaceAll('-', '_')}`] = port;
   }
-  return { ...environment, TENDRIL_SERVICE: service, ...marks(nodeUid, spec.runtime, id) };
+  return { ...environment, TENDRIL_SERVICE: service };
 }

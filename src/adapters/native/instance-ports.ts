@@ -1,6 +1,7 @@
 import type { PortSpec } from '../../core/model/service.ts';
 import type { ListeningProcess } from '../../ports/runtime.ts';
 import type { NativeInstance } from './instance.ts';
+import type { Launcher } from './launcher.ts';
 import type { Listeners } from './listeners.ts';
 import { isAlive } from './run.ts';
 
@@ -9,7 +10,9 @@ export async function closedPortsOf(
   instance: NativeInstance | undefined,
   ports: readonly PortSpec[],
   listeners: Listeners,
+  launcher: Launcher,
 ): Promise<readonly string[]> {
+  if (instance?.run && launcher.closedPorts) return launcher.closedPorts(instance, ports);
   const run = instance?.run ?? null;
   const seen = run === null ? null : await listeners.portsOf(run.pid, run.uid);
   // The ports of an ended process cannot be read. They count as closed.
@@ -31,6 +34,6 @@ export function listeningProcessOf(
   return { pid: run.pid, ports: ports.map(({ name }) => portOf(instance, name)) };
 }
 
-function portOf(instance: NativeInstance | undefined, name: string): number {
+export function portOf(instance: NativeInstance | undefined, name: string): number {
   return instance?.endpoints.find((endpoint) => endpoint.name === name)?.port ?? 0;
 }

@@ -47,7 +47,7 @@ export class InstanceStarter {
 
   /** After a failure no process of the instance is left. */
   async start(instance: NativeInstance, request: StartRequest): Promise<void> {
-    const { assignment, secrets, hostPorts, address, note } = request;
+    const { assignment, hostPorts, address, note } = request;
     const { launcher, isolation, killer, cgroups, onSpawned } = this.#components;
     const { id, folders } = instance;
     instance.note = note;
@@ -55,22 +55,25 @@ export class InstanceStarter {
     await instance.log.beginRun();
     const exitFile = note === undefined ? undefined : createExitFile(folders, runAs);
     await request.network?.admit({ uid: runAs.user?.uid ?? process.getuid?.() ?? 0 });
-    const launch = await launcher.prepare(assignment, runAs);
+    const launch = await launcher.prepare(assignment, runAs, request);
     const endpoints = assignment.spec.ports.map((port) =>
       endpointOf(port, { address, port: must(hostPorts[port.name], `host port ${port.name}`) }),
     );
     const bindsLowPort = endpoints.some(({ port }) => port < LOW_PORTS);
     const hostsFile = hostsFileOf(folders, runAs);
-    const userSwitch =
-      runAs.user && (await isolation.entranceOf(runAs.user, bindsLowPort, hostsFile));
-    const environment = instanceEnvironment(
-      { assignment, secrets, hostPorts },
-      this.#nodeUid,
-      runAs,
-    );
+    const user = runAs.user && {
+      ...runAs.user,
+      groups: [...runAs.user.groups, ...(launch.groups ?? [])],
+    };
+    const userSwitch = user && (await isolation.entranceOf(user, bindsLowPort, hostsFile));
+    const environment = instanceEnvironment(request, this.#nodeUid, runAs, launch.environment);
+    const { cpu, memory } = assignment.spec.resources;
     let scope: ProcessScope = { cgroups: [], uid: isolation.idOf(folders) };
     try {
-      scope = { ...scope, cgroups: cgroups().create(id, assignment.spec.resources) };
+      scope = {
+        ...scope,
+        cgroups: cgroups().create(id, { cpu, memory: launch.memoryBytes ?? memory }),
+      };
       const output = instance.log.openForAppend();
       let child: ChildProcess;
       try {

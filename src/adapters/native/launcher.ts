@@ -1,7 +1,8 @@
 import type { Assignment } from '../../core/model/messages.ts';
-import type { RuntimeName } from '../../core/model/service.ts';
-import type { Detection } from '../../ports/runtime.ts';
+import type { PortSpec, RuntimeName } from '../../core/model/service.ts';
+import type { Detection, RuntimeExit, StartRequest } from '../../ports/runtime.ts';
 import type { FileView } from './executable.ts';
+import type { NativeInstance } from './instance.ts';
 import type { ServiceUser } from './service-user.ts';
 
 /** A checked command. Its paths are absolute, and those inside the instance's mount namespace. */
@@ -9,6 +10,12 @@ export interface Launch {
   readonly executable: string;
   readonly args: readonly string[];
   readonly workingDir: string;
+  /** Replaces the environment of the spec. */
+  readonly environment?: Readonly<Record<string, string>>;
+  /** Further groups of the instance's user. */
+  readonly groups?: readonly number[];
+  /** Replaces the memory limit of the spec. */
+  readonly memoryBytes?: number;
 }
 
 /** Removed together with the instance. */
@@ -29,15 +36,24 @@ export const NATIVE_RUNTIMES = [
   'process',
   'python',
   'javascript',
+  'vm',
 ] as const satisfies readonly RuntimeName[];
 
 /** Turns an assignment into a command. Each native runtime has its own launcher. */
 export interface Launcher {
   readonly name: (typeof NATIVE_RUNTIMES)[number];
+  /** What the node lacks, or null. It starts no program, because nodes repeat it. */
+  findMissing?(): string | null;
   /** For instances of `user`; null: tendril's user. */
   detect(user: ServiceUser | null): Promise<Detection>;
   /** Rejects with a CodedError when the node cannot execute the command. */
-  prepare(assignment: Assignment, runAs: RunAs): Promise<Launch>;
+  prepare(assignment: Assignment, runAs: RunAs, request: StartRequest): Promise<Launch>;
+  /** Replaces SIGTERM. `signal` aborts when the instance has ended, or its time is over. */
+  askToStop?(folders: InstanceFolders, signal: AbortSignal): Promise<void>;
+  /** For a process that listens in the place of its program. The instance runs. */
+  closedPorts?(instance: NativeInstance, ports: readonly PortSpec[]): Promise<readonly string[]>;
+  /** For a process whose exit code is not that of its program. */
+  explainExit?(exit: RuntimeExit, folders: InstanceFolders): RuntimeExit;
 }
 
 /** A launcher that loads its code at the first start, so that an idle node does not hold it. */

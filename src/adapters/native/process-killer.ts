@@ -5,6 +5,8 @@ import type { RuntimeName } from '../../core/model/service.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { cgroupMembers, removeCgroups } from './cgroup.ts';
 import { marks } from './environment.ts';
+import type { NativeInstance } from './instance.ts';
+import type { Launcher } from './launcher.ts';
 import { findProcesses, processesOf, signalProcess } from './proc.ts';
 import { type InstanceRun, isAlive, isTrusted, membersOf, type ProcessScope } from './run.ts';
 
@@ -32,9 +34,22 @@ export class ProcessKiller {
   }
 
   /** Asks all processes of the instance to end, and waits for that at most `graceMs`. */
-  async terminate(id: string, run: InstanceRun, graceMs: number): Promise<void> {
-    for (const pid of this.#members(id, run, run)) signalProcess(pid, 'SIGTERM');
-    await this.#waitUntil(graceMs, () => hasEnded(run) && this.#members(id, run, run).length === 0);
+  async terminate(
+    { id, folders }: NativeInstance,
+    run: InstanceRun,
+    graceMs: number,
+    { askToStop }: Launcher,
+  ): Promise<void> {
+    const members = () => this.#members(id, run, run);
+    const asking = new AbortController();
+    // An instance that cannot be asked is killed after the same time.
+    if (askToStop) askToStop(folders, asking.signal).catch(() => undefined);
+    else for (const pid of members()) signalProcess(pid, 'SIGTERM');
+    try {
+      await this.#waitUntil(graceMs, () => hasEnded(run) && members().length === 0);
+    } finally {
+      asking.abort();
+    }
   }
 
   /**

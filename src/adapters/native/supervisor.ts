@@ -36,6 +36,7 @@ import type {
   StartRequest,
 } from '../../ports/runtime.ts';
 import { Cgroups } from './cgroup.ts';
+import { detectLauncher } from './detect-launcher.ts';
 import { marks } from './environment.ts';
 import { leaderExit, missedExit } from './exit-file.ts';
 import { NativeInstance } from './instance.ts';
@@ -44,7 +45,7 @@ import { writeInstanceFiles } from './instance-files.ts';
 import { closedPortsOf, listeningProcessOf } from './instance-ports.ts';
 import { InstanceStarter } from './instance-starter.ts';
 import { fileFailure } from './io-errors.ts';
-import { detectProtection, Isolation, type IsolationInit } from './isolation.ts';
+import { Isolation, type IsolationInit } from './isolation.ts';
 import type { Launcher } from './launcher.ts';
 import { Listeners } from './listeners.ts';
 import { LogChecks } from './log-checks.ts';
@@ -53,7 +54,6 @@ import { ProcessKiller } from './process-killer.ts';
 import { readRecord } from './record.ts';
 import { removeFolder } from './remove-folder.ts';
 import { adoptedRun, type InstanceRun, isAlive, type ProcessScope, runOf } from './run.ts';
-import { probeUser } from './service-user.ts';
 import { readWrittenFile } from './written-files.ts';
 
 /** How often adopted processes are checked. */
@@ -128,21 +128,7 @@ export class NativeRuntime implements Runtime {
   }
 
   async detect(): Promise<Detection> {
-    if (process.platform !== 'linux') return { available: false, detail: 'needs Linux' };
-    const protection = await detectProtection();
-    if (protection.kind === 'unable')
-      return {
-        available: false,
-        detail: protection.detail,
-        warning: `no process and no Python script runs here: ${protection.detail}`,
-      };
-    const isIsolated = protection.kind === 'isolated';
-    const detection = await this.#launcher.detect(isIsolated ? probeUser() : null);
-    if (!detection.available) return detection;
-    const detail = `${detection.detail}; ${this.#limiter().detail}`;
-    return isIsolated
-      ? { available: true, detail: `${detail}; ${protection.detail}` }
-      : { available: true, detail, warning: protection.detail };
+    return detectLauncher(this.#launcher, () => this.#limiter().detail);
   }
 
   async open(listener: RuntimeListener): Promise<void> {
@@ -190,7 +176,7 @@ export class NativeRuntime implements Runtime {
   }
 
   closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]> {
-    return closedPortsOf(this.#instances.get(id), ports, this.#listeners);
+    return closedPortsOf(this.#instances.get(id), ports, this.#listeners, this.#launcher);
   }
 
   async listeningProcess(id: string, ports: readonly PortSpec[]) {
@@ -293,7 +279,8 @@ export class NativeRuntime implements Runtime {
     if (run) run.stopRequested = run.exit === null;
   }
 
-  #leaderEnded(instance: NativeInstance, run: InstanceRun, exit: RuntimeExit): void {
+  #leaderEnded(instance: NativeInstance, run: InstanceRun, ofLeader: RuntimeExit): void {
+    const exit = this.#explain(ofLeader, instance);
     run.exit = exit;
     if (this.#closed || run.stopRequested) return;
     const clearing = this.#queue.run(instance.id, async () => {
@@ -307,6 +294,10 @@ export class NativeRuntime implements Runtime {
           reason: `${exit.reason}; ${(error as Error).message}`,
         });
     });
+  }
+
+  #explain(exit: RuntimeExit, { folders }: NativeInstance): RuntimeExit {
+    return this.#launcher.explainExit?.(exit, folders) ?? exit;
   }
 
   /** Kills the other processes of an ended leader, then reports its exit. */
@@ -325,7 +316,7 @@ export class NativeRuntime implements Runtime {
     const run = instance?.run;
     if (!instance || !run) return;
     if (run.exit === null) run.stopRequested = true;
-    if (graceMs > 0) await this.#killer.terminate(id, run, graceMs);
+    if (graceMs > 0) await this.#killer.terminate(instance, run, graceMs, this.#launcher);
     await this.#killer.killAll(id, run, run);
     run.exit ??= { exitCode: null, reason: 'stopped' };
     await this.#finish(instance, run);
@@ -355,7 +346,7 @@ export class NativeRuntime implements Runtime {
       instance.run = run;
       return [];
     }
-    const exit = missedExit(instance, run, 'while down');
+    const exit = this.#explain(missedExit(instance, run, 'while down'), instance);
     instance.exitCode = exit.exitCode;
     instance.recordExit(run, exit);
     return run.cgroups;

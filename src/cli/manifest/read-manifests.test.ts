@@ -191,7 +191,7 @@ describe('invalid manifests', () => {
     [
       'has an unknown runtime',
       good.replace('process', 'vax'),
-      ['web.yaml:6:12: spec.runtime: runtime is one of process, python, javascript, container'],
+      ['web.yaml:6:12: spec.runtime: runtime is one of process, python, javascript, container, vm'],
     ],
     [
       'has a bad name',

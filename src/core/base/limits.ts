@@ -17,6 +17,7 @@ import { readingLimits } from './reading-limits.ts';
 import { taskLimits } from './task-limits.ts';
 import { upgradeLimits } from './upgrade-limits.ts';
 import { userLimits } from './user-limits.ts';
+import { vmLimits } from './vm-limits.ts';
 
 export const limits = {
   /** One manifest with its inline scripts. Protects the memory of client and API. */
@@ -316,6 +317,7 @@ export const limits = {
    */
   documentBytes: 64 * 1024 * 1024,
   ...containerLimits,
+  ...vmLimits,
   /**
    * A certificate, key or certificate request as text. Protects the memory of the receiver. It is
    * ten times the usual size, so many names fit.

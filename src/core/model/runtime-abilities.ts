@@ -14,6 +14,7 @@ export const ABILITIES = {
   receiveSignals: 'receive signals',
   execute: 'run commands beside its program',
   useVolumes: 'use volumes',
+  useFiles: 'share files with its node',
 } as const;
 export type Ability = keyof typeof ABILITIES;
 
@@ -23,6 +24,14 @@ const INABILITIES: Readonly<Record<RuntimeName, Partial<Record<Ability, string>>
   python: {},
   javascript: {},
   container: {},
+  vm: {
+    connect: 'publish the other service, and give the guest its address in env',
+    useObjects: 'use a process or a container',
+    receiveSignals: 'use onChange: restart',
+    execute: 'use a port of the guest, for a health check or for SSH',
+    useVolumes: 'use a disk, which lasts as long as its instance, or a container',
+    useFiles: 'use env, or put the files into the initrd or the disk',
+  },
 };
 
 export function isAble(runtime: RuntimeName, ability: Ability): boolean {
@@ -38,7 +47,7 @@ export function explainInability(runtime: RuntimeName, ability: Ability): string
 
 export const DEFAULT_STOP_GRACE_MS = 10_000;
 
-type Changing = readonly { readonly onChange: string }[];
+type Changing = readonly { readonly onChange: string; readonly folder?: string | undefined }[];
 
 interface SpecWithNeeds {
   readonly runtime: RuntimeName;
@@ -46,6 +55,7 @@ interface SpecWithNeeds {
   readonly uses: readonly unknown[];
   readonly objects: readonly unknown[];
   readonly volumes: readonly unknown[];
+  readonly artifacts: readonly unknown[];
   readonly configs: Changing;
   readonly secrets: Changing;
   readonly files: Changing;
@@ -64,8 +74,11 @@ function* needsOf(spec: SpecWithNeeds): Generator<Need> {
   // Every spec has the default, so only another time is a request.
   if (![0, DEFAULT_STOP_GRACE_MS].includes(spec.stopGrace)) yield ['stopPolitely', 'stopGrace'];
   for (const field of ['configs', 'secrets', 'files'] as const)
-    for (const [at, { onChange }] of spec[field].entries())
+    for (const [at, { folder, onChange }] of spec[field].entries()) {
       if (onChange === 'signal') yield ['receiveSignals', field, at, 'onChange'];
+      if (field === 'files' || folder !== undefined) yield ['useFiles', field, at];
+    }
+  if (spec.artifacts.length > 0) yield ['useFiles', 'artifacts'];
   for (const [kind, check] of Object.entries(spec.health))
     if (check?.command !== undefined) yield ['execute', 'health', kind, 'command'];
 }

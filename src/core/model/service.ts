@@ -29,6 +29,7 @@ import { findSharedFolder, type UsedSecrets } from './secrets.ts';
 import { checkUserPorts, selfOrganisingSchema } from './self-organising.ts';
 import { explainMisspelt } from './templates.ts';
 import { disconnectSchema, restartSchema, updateSchema } from './update-and-restart.ts';
+import { checkVm } from './vm.ts';
 import { checkVolumes, volumesSchema } from './volume.ts';
 
 export const API_VERSION = 'tendril/v1';
@@ -291,7 +292,18 @@ const containerSpec = z.strictObject({
   ...common,
 });
 
-const specs = [processSpec, scriptSpec, containerSpec] as const;
+const vmSpec = z.strictObject({
+  runtime: z.literal('vm'),
+  /** Names of artifacts. The guest boots from the kernel, or else from the disk. */
+  kernel: z.optional(nameSchema),
+  initrd: z.optional(nameSchema),
+  disk: z.optional(nameSchema),
+  commandLine: z.optional(z.string().check(z.maxLength(limits.vmCommandLineLength))),
+  ...native,
+  ...common,
+});
+
+const specs = [processSpec, scriptSpec, containerSpec, vmSpec] as const;
 const runtimes = specs.flatMap(({ shape }) => shape.runtime.def.values);
 
 export const serviceSpecSchema = z
@@ -313,6 +325,7 @@ export const serviceSpecSchema = z
     },
     (context) => {
       context.issues.push(...checkUserPorts(context.value), ...checkVolumes(context.value));
+      context.issues.push(...checkVm(context.value));
     },
   );
 /**

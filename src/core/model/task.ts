@@ -34,12 +34,13 @@ const OF_SERVICES = {
   health: true,
   selfOrganising: true,
 } as const;
-const [processSpec, scriptSpec, containerSpec] = serviceSpecSchema.def.options;
+const [processSpec, scriptSpec, containerSpec, vmSpec] = serviceSpecSchema.def.options;
 
 export const taskSpecSchema = z.discriminatedUnion('runtime', [
   z.extend(z.omit(processSpec, OF_SERVICES), taskRulesSchema.shape),
   z.extend(z.omit(scriptSpec, OF_SERVICES), taskRulesSchema.shape),
   z.extend(z.omit(containerSpec, OF_SERVICES), taskRulesSchema.shape),
+  z.extend(z.omit(vmSpec, OF_SERVICES), taskRulesSchema.shape),
 ]);
 export type TaskSpec = z.output<typeof taskSpecSchema>;
 
@@ -77,6 +78,7 @@ export const declaredTaskSchema = z.discriminatedUnion('runtime', [
   z.extend(taskSpecSchema.def.options[0], starts),
   z.extend(taskSpecSchema.def.options[1], starts),
   z.extend(taskSpecSchema.def.options[2], starts),
+  z.extend(taskSpecSchema.def.options[3], starts),
 ]);
 export type DeclaredTask = z.output<typeof declaredTaskSchema>;
 

@@ -9,6 +9,7 @@ import type { BlobReference } from '../model/artifact.ts';
 import { IMAGE_ARCHIVE_PATH, imageArchiveOf } from '../model/container.ts';
 import { imageLoginOf, type UsedSecret, VARIABLE_PATTERN } from '../model/secrets.ts';
 import type { InstanceFile, ServiceSpec } from '../model/service.ts';
+import { bootArtifactsOf, WITHOUT_BOOT_FILES } from '../model/vm.ts';
 import type { ResourceRecord } from './records.ts';
 
 /** The configs, secrets and artifacts of an orchestrator, by kind and name. */
@@ -45,6 +46,9 @@ export function missingContents(state: Contents, spec: UserOfContents): string[]
   const archive = imageArchiveOf(spec);
   if (archive !== undefined && artifactNamed(state, archive)?.folder)
     missing.push(`an image archive in artifact ${archive}, which is a folder`);
+  for (const { name, path } of bootArtifactsOf(spec))
+    if (artifactNamed(state, name)?.folder)
+      missing.push(`a file for spec.${path} in artifact ${name}, which is a folder`);
   for (const name of certificatesOf(spec)) {
     const { digests } = secretNamed(state, name) ?? {};
     if (digests && !('certificate' in digests && 'key' in digests))
@@ -53,10 +57,10 @@ export function missingContents(state: Contents, spec: UserOfContents): string[]
   return missing;
 }
 
-/** Includes the archive with the image. */
+/** Includes the archive with the image, and the files from which a guest boots. */
 function artifactsOf(spec: UserOfContents): ServiceSpec['artifacts'] {
   const name = imageArchiveOf(spec);
-  if (name === undefined) return spec.artifacts;
+  if (name === undefined) return [...spec.artifacts, ...bootArtifactsOf(spec)];
   return [...spec.artifacts, { name, path: IMAGE_ARCHIVE_PATH }];
 }
 
@@ -95,6 +99,7 @@ export function withContents(state: Contents, spec: ServiceSpec): ServiceSpec {
     blobs: blobsOf(state, spec),
     publish: spec.publish.map(({ certificate: _, ...port }) => port),
   };
+  if (spec.runtime === 'vm') return { ...spec, ...contents, ...WITHOUT_BOOT_FILES };
   return spec.runtime === 'container'
     ? { ...spec, ...contents, imageLogin: undefined, imageArchive: undefined }
     : { ...spec, ...contents };

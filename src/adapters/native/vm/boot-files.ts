@@ -1,0 +1,103 @@
+/**
+ * Reads the headers of kernels and disk images, and creates the overlay of a disk.
+ *
+ *  VM3. QEMU opens no file that an image names. No program reads an image with the rights of
+ *       tendril, except for the few fields here.
+ */
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { chmod, chown, open, rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { limits } from '../../../core/base/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { withoutFiles } from '../exec-chain.ts';
+import { fileFailure } from '../io-errors.ts';
+import type { RunAs } from '../launcher.ts';
+import { type DiskFormat, OVERLAY } from './qemu-arguments.ts';
+import { findOnNode } from './vm-runtime.ts';
+
+const HEADER_BYTES = 1024;
+const SECTOR_BYTES = 512;
+
+/** Offsets in the header (docs/interop/qcow2 of QEMU). */
+const QCOW2 = { version: 4, backingFile: 8, size: 24, incompatibleFeatures: 72 } as const;
+const QCOW2_MAGIC = 'QFI\xfb';
+const EXTERNAL_DATA_FILE = 4n;
+
+export interface DiskImage {
+  readonly format: DiskFormat;
+  /** As the guest sees it. */
+  readonly bytes: number;
+}
+
+/** By the marks of the boot protocols for x86 and arm64. */
+export async function isLinuxKernel(path: string): Promise<boolean> {
+  const { header } = await readHeader(path);
+  return hasText(header, 0x202, 'HdrS') || hasText(header, 0x38, 'ARM\x64');
+}
+
+/** Every file that is not in the format qcow2 is a raw image. Rejects with `invalid_manifest`. */
+export async function inspectDisk(path: string): Promise<DiskImage> {
+  const { header, size } = await readHeader(path);
+  const isQcow2 = hasText(header, 0, QCOW2_MAGIC);
+  const hasDataFile =
+    header.readUInt32BE(QCOW2.version) >= 3 &&
+    (header.readBigUInt64BE(QCOW2.incompatibleFeatures) & EXTERNAL_DATA_FILE) !== 0n;
+  if (isQcow2 && (hasDataFile || header.readBigUInt64BE(QCOW2.backingFile) !== 0n))
+    throw new CodedError(
+      'invalid_manifest',
+      'spec.disk: the image refers to another file; make it complete with `qemu-img convert`',
+    );
+  const bytes = isQcow2 ? Number(header.readBigUInt64BE(QCOW2.size)) : size;
+  if (bytes > limits.vmDiskBytes)
+    throw new CodedError(
+      'invalid_manifest',
+      `spec.disk: the disk has more than ${limits.vmDiskBytes / 2 ** 40} TiB`,
+    );
+  const format = isQcow2 ? 'qcow2' : 'raw';
+  return { format, bytes: Math.ceil(bytes / SECTOR_BYTES) * SECTOR_BYTES };
+}
+
+/**
+ * A restarted instance keeps its overlay. The file is outside the working folder, so the instance
+ * can write to it, but cannot replace it.
+ */
+export async function provideOverlay({ bytes }: DiskImage, runAs: RunAs): Promise<void> {
+  const { folders, hostPath, user } = runAs;
+  const overlay = hostPath(join(folders.work, OVERLAY));
+  const draft = `${overlay}.new`;
+  const qemuImg = existsSync(overlay) ? undefined : findOnNode('qemu-img');
+  if (qemuImg === null)
+    throw new CodedError('runtime_missing', 'qemu-img is not installed (package qemu-utils)');
+  try {
+    if (qemuImg !== undefined) {
+      const [shell = '', ...words] = withoutFiles();
+      const command = [qemuImg, 'create', '-q', '-f', 'qcow2', draft, String(bytes)];
+      await promisify(execFile)(shell, [...words, ...command], { env: { LC_ALL: 'C' } });
+      await rename(draft, overlay);
+    }
+    if (user !== null) await chown(overlay, process.getuid?.() ?? 0, user.gid);
+    await chmod(overlay, user === null ? 0o600 : 0o660);
+  } catch (error) {
+    throw fileFailure(error, overlay);
+  }
+}
+
+async function readHeader(path: string): Promise<{ header: Buffer; size: number }> {
+  try {
+    const file = await open(path);
+    try {
+      const { buffer } = await file.read(Buffer.alloc(HEADER_BYTES), 0, HEADER_BYTES, 0);
+      return { header: buffer, size: (await file.stat()).size };
+    } finally {
+      await file.close();
+    }
+  } catch (error) {
+    throw fileFailure(error, path);
+  }
+}
+
+function hasText(header: Buffer, offset: number, text: string): boolean {
+  return header.toString('latin1', offset, offset + text.length) === text;
+}

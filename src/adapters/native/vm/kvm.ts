@@ -1,0 +1,63 @@
+/**
+ * Finds out whether guests can use KVM. A device file is not enough: inside another virtual machine
+ * it may exist and run no guest. So QEMU tries it, with the rights that instances will have.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { statSync } from 'node:fs';
+import { wordsToBecome } from '../isolation.ts';
+import type { ServiceUser } from '../service-user.ts';
+import { X86_BASE_CPU } from './qemu-arguments.ts';
+import { type GuestArchitecture, nodeArchitecture } from './vm-runtime.ts';
+
+const DEVICE = '/dev/kvm';
+/** With KVM the trial takes a tenth of a second. */
+const TRIAL_TIMEOUT_MS = 10_000;
+const GROUP_READ_WRITE = 0o060;
+const OTHERS_READ_WRITE = 0o006;
+
+export type KvmAccess =
+  /** `groups`: which the user needs besides its own. */
+  | { readonly isUsable: true; readonly groups: readonly number[] }
+  | { readonly isUsable: false; readonly reason: string };
+
+/** The firmware runs until it finds nothing to boot. The board for arm64 has no firmware. */
+const TRIALS: Readonly<Record<GuestArchitecture, { args: string[]; input: string }>> = {
+  x86_64: {
+    args: ['-cpu', `${X86_BASE_CPU},enforce`, '-no-reboot', '-boot', 'reboot-timeout=0'],
+    input: '',
+  },
+  aarch64: {
+    args: ['-machine', 'virt,gic-version=max', '-cpu', 'host', '-S', '-monitor', 'stdio'],
+    input: 'quit\n',
+  },
+};
+
+/** `user`: null for the user of tendril. */
+export async function tryKvm(
+  qemu: string,
+  architecture: GuestArchitecture,
+  user: ServiceUser | null,
+): Promise<KvmAccess> {
+  const unusable = (reason: string) => ({ isUsable: false, reason }) as const;
+  if (architecture !== nodeArchitecture()) return unusable('they have another architecture');
+  const device = statSync(DEVICE, { throwIfNoEntry: false });
+  if (device === undefined) return unusable(`${DEVICE} does not exist`);
+  const needsGroup = user !== null && (device.mode & OTHERS_READ_WRITE) !== OTHERS_READ_WRITE;
+  // The group of root would open many other files.
+  if (needsGroup && (device.gid === 0 || (device.mode & GROUP_READ_WRITE) !== GROUP_READ_WRITE))
+    return unusable(`${DEVICE} needs the mode 660 and a group of its own, such as kvm`);
+  const groups = needsGroup ? [device.gid] : [];
+  const { args, input } = TRIALS[architecture];
+  const [program = '', ...words] = [
+    ...wordsToBecome(user && { ...user, groups }),
+    ...[qemu, '-accel', 'kvm', '-nodefaults', '-no-user-config', '-display', 'none', ...args],
+  ];
+  const trial = spawn(program, words, {
+    ...{ cwd: '/', env: {}, stdio: ['pipe', 'ignore', 'ignore'] },
+    ...{ timeout: TRIAL_TIMEOUT_MS, killSignal: 'SIGKILL' },
+  });
+  trial.stdin?.on('error', () => undefined).end(input);
+  const [code] = await once(trial, 'exit').catch(() => [null]);
+  return code === 0 ? { isUsable: true, groups } : unusable(`${DEVICE} runs no guest`);
+}

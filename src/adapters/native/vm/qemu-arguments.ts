@@ -1,0 +1,128 @@
+/**
+ * The command line of QEMU (qemu(1)), as a pure function.
+ *
+ *  VM1. The only text of a user in it is the value of `-append`, which QEMU does not parse. Files
+ *       have fixed names, so nothing can add an option.
+ *  VM2. The guest sees the same machine on each node and with each version of QEMU, so it can
+ *       migrate. Only KVM on arm64 needs the processor of the node.
+ */
+import type { PortSpec } from '../../../core/model/service.ts';
+import type { BootFile } from '../../../core/model/vm.ts';
+import type { GuestArchitecture } from './vm-runtime.ts';
+
+/** In the working folder of the instance. */
+export const QMP_SOCKET = 'qmp';
+/** Relative to the working folder. */
+export const OVERLAY = '../overlay.qcow2';
+/** QEMU reads the environment of the guest from this descriptor. */
+export const ENVIRONMENT_FD = 6;
+
+/** x86-64-v2, which current distributions need. Processors have had it since 2010. */
+export const X86_BASE_CPU = 'qemu64,-svm,+ssse3,+sse4.1,+sse4.2,+popcnt';
+
+export type DiskFormat = 'raw' | 'qcow2';
+
+export interface ForwardedPort extends Pick<PortSpec, 'protocol' | 'reach'> {
+  readonly hostPort: number;
+  readonly guestPort: number;
+}
+
+export interface VirtualMachine {
+  readonly architecture: GuestArchitecture;
+  readonly hasKvm: boolean;
+  readonly memoryBytes: number;
+  readonly processors: number;
+  /** Null: the firmware boots from the disk. */
+  readonly kernel: {
+    readonly isLinux: boolean;
+    readonly hasInitrd: boolean;
+    readonly commandLine: string;
+  } | null;
+  readonly disk: DiskFormat | null;
+  /** A path on the node. Null: QEMU's own. */
+  readonly firmware: string | null;
+  readonly ports: readonly ForwardedPort[];
+}
+
+const FILES = { kernel: 'kernel', initrd: 'initrd', disk: 'disk' } satisfies Record<
+  BootFile,
+  BootFile
+>;
+
+const BOARDS = {
+  x86_64: {
+    machine: 'pc-q35-7.2,sata=off,smbus=off,smm=off,vmport=off',
+    cpu: () => `${X86_BASE_CPU},+aes,+pdpe1gb`,
+    console: 'ttyS0',
+    // Guests expect the exit device at one of these two ports.
+    devices: ['isa-debug-exit,iobase=0xf4', 'isa-debug-exit,iobase=0x501', 'pvpanic'],
+  },
+  aarch64: {
+    machine: 'virt-7.2,gic-version=max',
+    cpu: (hasKvm: boolean) => (hasKvm ? 'host' : 'cortex-a72'),
+    console: 'ttyAMA0',
+    devices: ['pvpanic-pci'],
+  },
+} as const;
+
+/** Without `tb-size`, emulation keeps up to 1 GiB of translated code. */
+const EMULATION = 'tcg,tb-size=32';
+const SANDBOX = 'on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny';
+
+export function qemuArguments(machine: VirtualMachine): string[] {
+  const { architecture, hasKvm, memoryBytes, processors, firmware, ports } = machine;
+  const board = BOARDS[architecture];
+  const devices = [
+    ...board.devices,
+    // The boot ROM for networks would only delay the start.
+    'virtio-net-pci,netdev=network,romfile=',
+    ...['virtio-rng-pci', 'virtio-serial-pci,max_ports=8', 'virtconsole,chardev=console'],
+  ];
+  return [
+    ...['-nodefaults', '-no-user-config', '-display', 'none', '-sandbox', SANDBOX],
+    ...['-machine', board.machine, '-accel', hasKvm ? 'kvm' : EMULATION, '-cpu', board.cpu(hasKvm)],
+    ...['-m', `${Math.ceil(memoryBytes / 2 ** 20)}M`, '-smp', String(processors)],
+    // A reboot ends the instance, and so does a disk that cannot boot. Then `restart` decides.
+    ...['-no-reboot', '-boot', 'reboot-timeout=0'],
+    ...['-chardev', 'stdio,id=console,mux=on,signal=off', '-serial', 'chardev:console'],
+    ...['-qmp', `unix:${QMP_SOCKET},server=on,wait=off`],
+    ...['-fw_cfg', `name=opt/tendril/env,file=/proc/self/fd/${ENVIRONMENT_FD}`],
+    ...['-netdev', ['user,id=network', ...ports.map(forwardingOf)].join(',')],
+    ...devices.flatMap((device) => ['-device', device]),
+    ...(firmware === null ? [] : ['-bios', firmware]),
+    ...kernelArguments(machine),
+    ...diskArguments(machine),
+  ];
+}
+
+function forwardingOf({ protocol, reach, hostPort, guestPort }: ForwardedPort): string {
+  const address = reach === 'network' ? '0.0.0.0' : '127.0.0.1';
+  return `hostfwd=${protocol}:${address}:${hostPort}-:${guestPort}`;
+}
+
+function kernelArguments({ architecture, kernel }: VirtualMachine): string[] {
+  if (kernel === null) return [];
+  const { isLinux, hasInitrd, commandLine } = kernel;
+  // Without these, Linux prints nothing to the log, and waits for ever after a panic.
+  const defaults = isLinux ? `console=${BOARDS[architecture].console} panic=-1 ` : '';
+  return [
+    ...['-kernel', FILES.kernel, '-append', `${defaults}${commandLine}`.trimEnd()],
+    ...(hasInitrd ? ['-initrd', FILES.initrd] : []),
+  ];
+}
+
+/** Formats and backing files are all given, so QEMU takes none from the header of an image. */
+function diskArguments({ disk }: VirtualMachine): string[] {
+  if (disk === null) return [];
+  const image = {
+    ...{ driver: disk, 'read-only': true, file: { driver: 'file', filename: FILES.disk } },
+    ...(disk === 'qcow2' && { backing: null }),
+  };
+  const overlay = {
+    ...{ driver: 'qcow2', 'node-name': 'disk', backing: image },
+    file: { driver: 'file', filename: OVERLAY },
+  };
+  // By default QEMU pauses the guest when the disk of the node is full.
+  const device = 'virtio-blk-pci,drive=disk,werror=report';
+  return ['-blockdev', JSON.stringify(overlay), '-device', device];
+}

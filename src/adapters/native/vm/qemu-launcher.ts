@@ -1,0 +1,168 @@
+/**
+ * Prepares the start of QEMU, and talks to it afterwards.
+ *
+ *  VM4. The environment of a spec is for the guest, and has no effect on QEMU. It may contain
+ *       secrets, so it is neither on a disk nor on a command line.
+ */
+import { existsSync, statSync } from 'node:fs';
+import { chmod } from 'node:fs/promises';
+import { join } from 'node:path';
+import { sleep } from '../../../async/sleep.ts';
+import { assert, must } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { Assignment } from '../../../core/model/messages.ts';
+import { DEFAULT_MEMORY_BYTES, type PortSpec } from '../../../core/model/service.ts';
+import type { BootFile } from '../../../core/model/vm.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { StartRequest } from '../../../ports/runtime.ts';
+import { serviceEnvironment } from '../environment.ts';
+import type { NativeInstance } from '../instance.ts';
+import { portOf } from '../instance-ports.ts';
+import type { InstanceFolders, Launch, RunAs } from '../launcher.ts';
+import { writeScript } from '../script-file.ts';
+import { probeUser, type ServiceUser } from '../service-user.ts';
+import { inspectDisk, isLinuxKernel, provideOverlay } from './boot-files.ts';
+import { isGuestListening } from './guest-ports.ts';
+import { type KvmAccess, tryKvm } from './kvm.ts';
+import {
+  ENVIRONMENT_FD,
+  QMP_SOCKET,
+  qemuArguments,
+  type VirtualMachine,
+} from './qemu-arguments.ts';
+import { withQmp } from './qmp.ts';
+import { ERRORS_FILE, LOG_FILE, LOG_START_FILE } from './vm-exit.ts';
+import { findQemu, type GuestArchitecture } from './vm-runtime.ts';
+
+/** What QEMU needs besides the memory of the guest, with room for emulation and its disk cache. */
+const QEMU_MEMORY_BYTES = 128 * 2 ** 20;
+/** Page tables grow with the memory of the guest. */
+const QEMU_MEMORY_SHARE = 1 / 64;
+/** The board for arm64 has no firmware of its own. */
+const ARM_FIRMWARE = '/usr/share/qemu-efi-aarch64/QEMU_EFI.fd';
+/** A guest that is still booting misses the power button. */
+const PRESS_EACH_MS = 1_000;
+
+/** A here-document is a pipe (VM4). The shell replaces itself with QEMU. */
+const START_QEMU = `exec 2>../${ERRORS_FILE} ${ENVIRONMENT_FD}<<END
+$TENDRIL_GUEST_ENV
+END
+unset TENDRIL_GUEST_ENV; exec "$@"`;
+
+export class QemuLauncher {
+  readonly #clock: Clock;
+  readonly #architecture: GuestArchitecture | null;
+  /** By whether instances have users of their own. */
+  readonly #kvm = new Map<boolean, Promise<KvmAccess>>();
+
+  constructor(clock: Clock, architecture: GuestArchitecture | null) {
+    this.#clock = clock;
+    this.#architecture = architecture;
+  }
+
+  async prepare({ spec }: Assignment, runAs: RunAs, request: StartRequest): Promise<Launch> {
+    const qemu = findQemu(this.#architecture);
+    if ('missing' in qemu) throw new CodedError('runtime_missing', qemu.missing);
+    const { executable, architecture } = qemu;
+    const kvm = await this.#tryKvm(executable, architecture, runAs.user);
+    const { cpu, memory: memoryBytes = DEFAULT_MEMORY_BYTES } = spec.resources;
+    const machine: VirtualMachine = {
+      ...{ architecture, memoryBytes, hasKvm: kvm.isUsable },
+      ...(await prepareBoot(request, architecture, runAs)),
+      processors: Math.min(Math.max(1, Math.ceil(cpu)), limits.vmProcessors),
+      ports: spec.ports.map((port) => ({
+        ...{ protocol: port.protocol, reach: port.reach, guestPort: guestPortOf(port) },
+        hostPort: must(request.hostPorts[port.name], `host port ${port.name}`),
+      })),
+    };
+    await prepareExit(runAs);
+    return {
+      executable: '/bin/sh',
+      args: ['-c', START_QEMU, 'sh', executable, ...qemuArguments(machine)],
+      workingDir: runAs.folders.work,
+      environment: { TENDRIL_GUEST_ENV: guestEnvironment(request) },
+      groups: kvm.isUsable ? kvm.groups : [],
+      memoryBytes: memoryBytes * (1 + QEMU_MEMORY_SHARE) + QEMU_MEMORY_BYTES,
+    };
+  }
+
+  /** Presses it again and again, until `signal` aborts. */
+  async pressPowerButton(folders: InstanceFolders, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      // QEMU may not listen yet, or no longer.
+      await withQmp(this.#clock, qmpPathOf(folders), (qmp) =>
+        qmp.execute('system_powerdown'),
+      ).catch(() => undefined);
+      await sleep(this.#clock, PRESS_EACH_MS, signal);
+    }
+  }
+
+  async closedPorts(instance: NativeInstance, ports: readonly PortSpec[]): Promise<string[]> {
+    const areOpen = await withQmp(this.#clock, qmpPathOf(instance.folders), (qmp) =>
+      Promise.all(
+        ports.map(({ name }) => isGuestListening(this.#clock, qmp, portOf(instance, name))),
+      ),
+    ).catch(() => []);
+    return ports.flatMap((port, at) =>
+      areOpen[at] ? [] : `${port.name} (tcp/${guestPortOf(port)} in the guest)`,
+    );
+  }
+
+  #tryKvm(qemu: string, architecture: GuestArchitecture, user: ServiceUser | null) {
+    const hasUser = user !== null;
+    const access = this.#kvm.get(hasUser) ?? tryKvm(qemu, architecture, user && probeUser());
+    this.#kvm.set(hasUser, access);
+    return access;
+  }
+}
+
+/** `folders`: as tendril sees them. */
+export function qmpPathOf({ work }: InstanceFolders): string {
+  return join(work, QMP_SOCKET);
+}
+
+function guestPortOf({ containerPort, name }: PortSpec): number {
+  return must(containerPort, `port ${name} of the guest`);
+}
+
+async function prepareBoot(
+  { artifacts = [], assignment: { spec } }: StartRequest,
+  architecture: GuestArchitecture,
+  runAs: RunAs,
+): Promise<Pick<VirtualMachine, 'kernel' | 'disk' | 'firmware'>> {
+  assert(spec.runtime === 'vm', `${spec.runtime} at the vm runtime`);
+  const sourceOf = (file: BootFile) => artifacts.find(({ path }) => path === file)?.source;
+  const [kernel, initrd, disk] = [sourceOf('kernel'), sourceOf('initrd'), sourceOf('disk')];
+  const firmware = kernel === undefined && architecture === 'aarch64' ? ARM_FIRMWARE : null;
+  if (firmware !== null && !existsSync(firmware))
+    throw new CodedError('runtime_missing', 'UEFI is not installed (package qemu-efi-aarch64)');
+  const image = disk === undefined ? null : await inspectDisk(disk);
+  if (image !== null) await provideOverlay(image, runAs);
+  const files = { firmware, disk: image?.format ?? null };
+  if (kernel === undefined) return { ...files, kernel: null };
+  const isLinux = await isLinuxKernel(kernel);
+  const { commandLine = '' } = spec;
+  return { ...files, kernel: { isLinux, hasInitrd: initrd !== undefined, commandLine } };
+}
+
+/** Creates the files that vm-exit.ts reads. */
+async function prepareExit(runAs: RunAs): Promise<void> {
+  const { folders, hostPath, user } = runAs;
+  const log = statSync(hostPath(join(folders.own, LOG_FILE)), { throwIfNoEntry: false });
+  writeScript(LOG_START_FILE, String(log?.size ?? 0), runAs);
+  const errors = writeScript(ERRORS_FILE, '', runAs);
+  if (user !== null) await chmod(hostPath(errors), 0o620);
+}
+
+/** A script for a POSIX shell. `PORT` is the port in the guest. */
+function guestEnvironment({ assignment, secrets }: StartRequest): string {
+  const ports = assignment.spec.ports.map((port) => [port.name, guestPortOf(port)] as const);
+  const variables = {
+    ...serviceEnvironment({ assignment, secrets, hostPorts: Object.fromEntries(ports) }),
+    TENDRIL_INSTANCE: assignment.id,
+  };
+  return Object.entries(variables)
+    .map(([name, value]) => `export ${name}='${value.replaceAll("'", "'\\''")}'`)
+    .join('\n');
+}

@@ -1,0 +1,139 @@
+/**
+ * A client of the QEMU Machine Protocol (docs/interop/qmp-spec of QEMU). QEMU serves one client at
+ * a time on each socket, and others wait. So close a connection when it is no longer needed.
+ */
+import { closeSync, constants, fstatSync, openSync, statSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
+import { dirname } from 'node:path';
+import * as z from 'zod/mini';
+import { limits } from '../../../core/base/limits.ts';
+import { parseJson } from '../../../core/base/parse-json.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { Clock } from '../../../ports/clock.ts';
+
+/** open(2). Node has no name for it. */
+const O_PATH = 0o1000_0000;
+
+const messageSchema = z.object({
+  id: z.optional(z.number()),
+  return: z.optional(z.unknown()),
+  error: z.optional(z.object({ desc: z.string() })),
+  event: z.optional(z.string()),
+  data: z.optional(z.unknown()),
+});
+type QmpMessage = z.output<typeof messageSchema>;
+
+export type QmpEventListener = (name: string, data: unknown) => void;
+
+/** Connects, calls `use`, and closes the connection. */
+export async function withQmp<T>(
+  clock: Clock,
+  path: string,
+  use: (qmp: QmpClient) => Promise<T>,
+): Promise<T> {
+  const qmp = await QmpClient.connect(clock, path);
+  try {
+    return await use(qmp);
+  } finally {
+    qmp.close();
+  }
+}
+
+export class QmpClient {
+  readonly #clock: Clock;
+  readonly #socket: Socket;
+  readonly #onEvent: QmpEventListener;
+  readonly #waiting = new Map<number, (message: QmpMessage) => void>();
+  #lastId = 0;
+  #unread = '';
+
+  /** Rejects with `runtime_failed`, also if QEMU has not created the socket yet. */
+  static async connect(
+    clock: Clock,
+    path: string,
+    onEvent: QmpEventListener = () => undefined,
+  ): Promise<QmpClient> {
+    const file = openSocket(path);
+    // This path is also short enough for a socket, wherever the data directory is.
+    const client = new QmpClient(clock, connect(`/proc/self/fd/${file}`), onEvent);
+    try {
+      await client.execute('qmp_capabilities');
+      return client;
+    } catch (error) {
+      client.close();
+      throw error;
+    } finally {
+      closeSync(file);
+    }
+  }
+
+  private constructor(clock: Clock, socket: Socket, onEvent: QmpEventListener) {
+    this.#clock = clock;
+    this.#socket = socket;
+    this.#onEvent = onEvent;
+    socket.setEncoding('utf8').on('data', (text: string) => this.#receive(text));
+    // The event `close` follows.
+    socket.on('error', () => undefined);
+    socket.on('close', () => {
+      for (const answer of [...this.#waiting.values()]) answer(CLOSED);
+    });
+  }
+
+  /** Returns the result, which is not checked. Rejects with `runtime_failed`. */
+  async execute(command: string, parameters: object = {}): Promise<unknown> {
+    const reply = this.#socket.destroyed ? CLOSED : await this.#request(command, parameters);
+    if (reply.error)
+      throw new CodedError('runtime_failed', `QEMU: ${command}: ${reply.error.desc}`);
+    return reply.return;
+  }
+
+  close(): void {
+    this.#socket.destroy();
+  }
+
+  #request(command: string, parameters: object): Promise<QmpMessage> {
+    const id = ++this.#lastId;
+    return new Promise((resolve) => {
+      const answer = (message: QmpMessage) => {
+        cancelTimer();
+        this.#waiting.delete(id);
+        resolve(message);
+      };
+      const cancelTimer = this.#clock.startTimer(limits.qmpReplyTimeoutMs, () => answer(LATE));
+      this.#waiting.set(id, answer);
+      this.#socket.write(`${JSON.stringify({ execute: command, arguments: parameters, id })}\n`);
+    });
+  }
+
+  #receive(text: string): void {
+    const lines = (this.#unread + text).split('\n');
+    this.#unread = lines.pop() ?? '';
+    if (this.#unread.length > limits.qmpMessageBytes) this.close();
+    for (const line of lines) {
+      const { data: message } = messageSchema.safeParse(parseJson(line));
+      if (message === undefined) this.close();
+      else if (message.id !== undefined) this.#waiting.get(message.id)?.(message);
+      else if (message.event !== undefined) this.#onEvent(message.event, message.data);
+    }
+  }
+}
+
+const CLOSED: QmpMessage = { error: { desc: 'the connection has ended' } };
+const LATE: QmpMessage = { error: { desc: 'no answer' } };
+
+/**
+ * The user of the instance owns the folder, and could put a link to the socket of another program
+ * there. So the file must be a socket of this user.
+ */
+function openSocket(path: string): number {
+  let file: number | undefined;
+  try {
+    file = openSync(path, O_PATH | constants.O_NOFOLLOW);
+    const stats = fstatSync(file);
+    if (stats.isSocket() && stats.uid === statSync(dirname(path)).uid) return file;
+    throw new Error(`${path} is no socket of the instance`);
+  } catch (error) {
+    if (file !== undefined) closeSync(file);
+    throw new CodedError('runtime_failed', 'QEMU has no socket for commands', [], error);
+  }
+}

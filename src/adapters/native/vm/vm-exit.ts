@@ -1,0 +1,59 @@
+/**
+ * Turns the exit code of QEMU into that of its guest.
+ *
+ *   0       the guest has powered off, has rebooted, or has panicked
+ *   2n + 1  the guest has written n to `isa-debug-exit`
+ *   1       also: QEMU has failed. Only then it has written an error.
+ */
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { join } from 'node:path';
+import type { RuntimeExit } from '../../../ports/runtime.ts';
+import type { InstanceFolders } from '../launcher.ts';
+
+/** The standard error of QEMU. */
+export const ERRORS_FILE = 'qemu-errors';
+/** Contains the size that the log had when the present run began. */
+export const LOG_START_FILE = 'log-start';
+export const LOG_FILE = 'output.log';
+
+/** A panic with its stack trace is shorter. */
+const TAIL_BYTES = 16 * 1024;
+/** Higher codes stand for signals. */
+const EXIT_CODE_MAX = 127;
+
+export function guestExit(exit: RuntimeExit, { own }: InstanceFolders): RuntimeExit {
+  const { exitCode } = exit;
+  if (exitCode === 0) {
+    const start = Number(readTail(join(own, LOG_START_FILE)));
+    const panic = /Kernel panic - not syncing: ([ -~]{1,120})/.exec(
+      readTail(join(own, LOG_FILE), start),
+    );
+    return panic ? { exitCode: 1, reason: `kernel panic: ${panic[1]}` } : exit;
+  }
+  if (exitCode === null || exitCode % 2 === 0 || exitCode > EXIT_CODE_MAX) return exit;
+  const error = readTail(join(own, ERRORS_FILE))
+    .split('\n')
+    .find((line) => line !== '' && !/warning/i.test(line));
+  if (exitCode === 1 && error !== undefined)
+    return { exitCode, reason: error.replace(/[^ -~]/g, '').slice(0, 200) };
+  const code = (exitCode - 1) / 2;
+  return { exitCode: code, reason: `exited with code ${code}` };
+}
+
+/** The end of a file, but nothing before `start`. Empty if the file cannot be read. */
+function readTail(path: string, start = 0): string {
+  try {
+    const file = openSync(path, 'r');
+    try {
+      const { size } = fstatSync(file);
+      // A rotation has emptied a log that is now shorter than `start`.
+      const position = Math.max(size - TAIL_BYTES, start <= size ? start : 0);
+      const bytes = Buffer.alloc(size - position);
+      return bytes.toString('latin1', 0, readSync(file, bytes, 0, bytes.length, position));
+    } finally {
+      closeSync(file);
+    }
+  } catch {
+    return '';
+  }
+}

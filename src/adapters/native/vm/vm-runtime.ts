@@ -1,0 +1,72 @@
+/**
+ * The runtime `vm`: a guest of QEMU, which is the process of the instance (ADR 0037). This file only
+ * looks for QEMU. The rest is loaded when a node first needs it.
+ */
+import type { Runtime } from '../../../ports/runtime.ts';
+import { nodePath } from '../environment.ts';
+import { findExecutable } from '../executable.ts';
+import type { Launcher } from '../launcher.ts';
+import { type NativeComponents, type NativeInit, NativeRuntime } from '../supervisor.ts';
+import type { QemuLauncher } from './qemu-launcher.ts';
+import { guestExit } from './vm-exit.ts';
+
+export type GuestArchitecture = 'x86_64' | 'aarch64';
+
+/** Debian's packages. */
+const PACKAGES = { x86_64: 'qemu-system-x86', aarch64: 'qemu-system-arm' } as const;
+
+/** Null: it runs no guests. */
+export function nodeArchitecture(): GuestArchitecture | null {
+  if (process.arch === 'x64') return 'x86_64';
+  return process.arch === 'arm64' ? 'aarch64' : null;
+}
+
+/** Null if the program is not installed. */
+export function findOnNode(program: string): string | null {
+  try {
+    return findExecutable(program, nodePath(), '/');
+  } catch {
+    return null;
+  }
+}
+
+export type Qemu =
+  | { readonly executable: string; readonly architecture: GuestArchitecture }
+  | { readonly missing: string };
+
+export function findQemu(architecture: GuestArchitecture | null): Qemu {
+  if (architecture === null) return { missing: 'virtual machines need x86-64 or arm64' };
+  const executable = findOnNode(`qemu-system-${architecture}`);
+  return executable === null
+    ? { missing: `QEMU is not installed (package ${PACKAGES[architecture]})` }
+    : { executable, architecture };
+}
+
+/** `architecture`: that of the guests. */
+export function createVmRuntime(
+  components: NativeComponents,
+  init: NativeInit,
+  architecture = nodeArchitecture(),
+): Runtime {
+  let loaded: Promise<QemuLauncher> | null = null;
+  const load = () => {
+    loaded ??= import('./qemu-launcher.ts').then(
+      ({ QemuLauncher }) => new QemuLauncher(components.clock, architecture),
+    );
+    return loaded;
+  };
+  const findMissing = () => {
+    const qemu = findQemu(architecture);
+    return 'missing' in qemu ? qemu.missing : null;
+  };
+  const launcher: Launcher = {
+    name: 'vm',
+    findMissing,
+    detect: async () => ({ available: true, detail: `QEMU for ${architecture}` }),
+    prepare: async (...request) => (await load()).prepare(...request),
+    askToStop: async (...request) => (await load()).pressPowerButton(...request),
+    closedPorts: async (...request) => (await load()).closedPorts(...request),
+    explainExit: guestExit,
+  };
+  return new NativeRuntime(launcher, components, init);
+}

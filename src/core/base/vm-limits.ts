@@ -1,0 +1,15 @@
+/** The limits of virtual machines: a part of limits.ts. */
+export const vmLimits = {
+  /** The least memory of a guest. Protects users from a typing error: the firmware needs some. */
+  vmMemoryMinBytes: 16 * 1024 ** 2,
+  /** The command line of a kernel. Protects the log. Linux reads 2,048 characters. */
+  vmCommandLineLength: 4_096,
+  /** The size of a disk as its guest sees it. Protects the memory of QEMU from a false header. */
+  vmDiskBytes: 2 * 1024 ** 4,
+  /** Processors of a guest. Protects the node: each is a thread of QEMU. */
+  vmProcessors: 64,
+  /** One message of QEMU. Protects the memory of the node from a guest that has taken QEMU over. */
+  qmpMessageBytes: 1024 * 1024,
+  /** Time for an answer of QEMU. Protects tendril from a QEMU that hangs. */
+  qmpReplyTimeoutMs: 30_000,
+} as const;
