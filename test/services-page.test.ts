@@ -45,6 +45,7 @@ const MINIMAL: Readonly<Record<string, object>> = {
   python: { script: 'x', uses: [{ service: 'x' }] },
   javascript: { script: 'x', uses: [{ service: 'x' }] },
   vm: { kernel: 'x', ports: [{ containerPort: 80 }], files: [], objects: [] },
+  wasm: { module: 'x', artifacts: [{ name: 'x', path: 'x' }] },
   container: {
     ...{ image: 'x', uses: [{ service: 'x' }], mounts: [{ source: '/a', target: '/b' }] },
     ...{ devices: [{ source: '/dev/a' }], capabilities: {} },
@@ -78,6 +79,14 @@ test('every field stands on the page, and no other', () => {
   expect([...rows().keys()].toSorted()).toEqual([...new Set(fieldsOf(schema, ''))].toSorted());
 });
 
+const serverFields = () => ({
+  ports: [{ hostPort: 8080 }],
+  selfOrganising: { max: 2 },
+  objects: [{ keys: 'a' }],
+  publish: [{ port: 80 }],
+  health: Object.fromEntries(CHECK_KINDS.map((kind) => [kind, { http: {} }])),
+});
+
 test.each(RUNTIMES)('what the page says to be the default is: %s', (runtime) => {
   const manifest = (): Record<string, unknown> => ({
     apiVersion: 'tendril/v1',
@@ -85,14 +94,10 @@ test.each(RUNTIMES)('what the page says to be the default is: %s', (runtime) => 
     metadata: { name: 'x' },
     spec: {
       runtime,
-      ports: [{ hostPort: 8080 }],
-      selfOrganising: { max: 2 },
       configs: [{ name: 'x' }],
       secrets: [{ name: 'x' }],
       files: [{ path: 'a', text: '' }],
-      objects: [{ keys: 'a' }],
-      publish: [{ port: 80 }],
-      health: Object.fromEntries(CHECK_KINDS.map((kind) => [kind, { http: {} }])),
+      ...(runtime !== 'wasm' && serverFields()),
       ...MINIMAL[runtime],
     },
   });
@@ -104,7 +109,9 @@ test.each(RUNTIMES)('what the page says to be the default is: %s', (runtime) => 
     if (
       written === undefined ||
       !runtimes.includes(runtime) ||
-      /^spec\.(ports|mounts|configs|secrets|files|objects|uses|publish)$/.test(field)
+      (runtime === 'wasm' &&
+        /^spec\.(ports|selfOrganising|objects|publish|health|uses)/.test(field)) ||
+      /^spec\.(ports|mounts|configs|secrets|files|artifacts|objects|uses|publish)$/.test(field)
     )
       continue;
     setAt(spelledOut, field.split('.'), parse(written));

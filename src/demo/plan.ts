@@ -35,6 +35,7 @@ export const RUNTIME_NEEDS: Readonly<Record<string, string>> = {
   process: 'Linux',
   python: 'Python 3',
   javascript: 'Linux',
+  wasm: 'Linux',
   container: 'running Docker or Podman',
 };
 

@@ -13,7 +13,7 @@ import { FileStore } from '../adapters/file-store/store.ts';
 import { OsHostPorts } from '../adapters/native/host-ports.ts';
 import { httpProbe } from '../adapters/native/http-probe.ts';
 import { Listeners } from '../adapters/native/listeners.ts';
-import { createJavaScriptRuntime } from '../adapters/native/module-runtimes.ts';
+import { createJavaScriptRuntime, createWasmRuntime } from '../adapters/native/module-runtimes.ts';
 import { createProcessRuntime } from '../adapters/native/process.ts';
 import { endProcesses } from '../adapters/native/process-tree.ts';
 import { createPythonRuntime } from '../adapters/native/python.ts';
@@ -265,7 +265,9 @@ function taskSupport(
     hasTasks: () => existsSync(own.directory),
     open: async (host) => {
       const { TaskDriver } = await import('../drivers/task-driver.ts');
-      const runtimes = createRuntimes(components, { ...settings, machine: own });
+      const { WasmTasks } = await import('../adapters/native/wasm-tasks.ts');
+      const ofTasks = { ...settings, machine: own };
+      const runtimes = createRuntimes(components, ofTasks, (...parts) => new WasmTasks(...parts));
       const secrets = {
         open: (sealed: string) => openText(keyPem, sealed),
         files: new TmpfsSecretFiles(own.uid),
@@ -339,6 +341,7 @@ interface RuntimeComponents {
 function createRuntimes(
   { clock, images }: RuntimeComponents,
   { profile, machine, dockerHost }: AgentSettings,
+  createWasm = createWasmRuntime,
 ): readonly Runtime[] {
   const { directory, uid: nodeUid } = machine;
   const volumes = join(directory, 'volumes');
@@ -349,6 +352,7 @@ function createRuntimes(
     createPythonRuntime({ clock }, { directory: join(directory, 'python'), ...native }),
     createJavaScriptRuntime({ clock }, { directory: join(directory, 'javascript'), ...native }),
     createVmRuntime({ clock }, { directory: join(directory, 'vm'), ...native }),
+    createWasm({ clock }, { directory: join(directory, 'wasm'), ...native }),
     new ContainerRuntime(
       {
         ...{ clock, images },

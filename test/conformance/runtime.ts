@@ -38,8 +38,11 @@ export function runtimeConformance(
   name: RuntimeName,
   makeFixture: () => RuntimeFixture | Promise<RuntimeFixture>,
   variant = '',
+  /** For an adapter that only tasks use: what they never ask for. */
+  unused: readonly Ability[] = [],
 ): void {
-  const can = (...abilities: Ability[]) => abilities.every((ability) => isAble(name, ability));
+  const can = (...abilities: Ability[]) =>
+    abilities.every((ability) => isAble(name, ability) && !unused.includes(ability));
   /** Defines the case only for a runtime with these abilities. */
   const itCan = (...abilities: Ability[]) => (can(...abilities) ? it : () => undefined);
 

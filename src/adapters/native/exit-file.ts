@@ -59,14 +59,27 @@ function readExit(
   { folders, note }: NativeInstance,
   cgroups: readonly string[],
 ): RuntimeExit | null {
-  if (note === undefined) return null;
-  let text: string;
+  const exitCode = note === undefined ? null : readExitCode(folders);
+  return exitCode === null ? null : shellExit(exitCode, cgroups);
+}
+
+/** Null if none was written. */
+export function readExitCode({ own }: InstanceFolders): number | null {
   try {
-    text = readFileSync(join(folders.own, FILE), 'utf8');
+    const text = readFileSync(join(own, FILE), 'utf8');
+    return /^\d{1,3}\n$/.test(text) ? Number(text) : null;
   } catch {
     return null;
   }
-  return /^\d{1,3}\n$/.test(text) ? shellExit(Number(text), cgroups) : null;
+}
+
+/** For a program that was killed before it could write its code. */
+export function writeExitCode({ own }: InstanceFolders, exitCode: number): void {
+  try {
+    writeFileSync(join(own, FILE), `${exitCode}\n`);
+  } catch {
+    // The disk is full. After a restart the code is unknown.
+  }
 }
 
 /** Explains the exit code of a shell that stood around the program. */

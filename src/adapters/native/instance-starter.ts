@@ -120,7 +120,7 @@ export class InstanceStarter {
  * The instance opens /dev/stderr by the rights of its group. The file stays root's: its owner could
  * take a lease on it (fcntl(2), F_SETLEASE), and each open() of tendril would wait for that.
  */
-function shareOutput(output: number, gid: number): void {
+export function shareOutput(output: number, gid: number): void {
   fchownSync(output, process.getuid?.() ?? 0, gid);
   fchmodSync(output, 0o620);
 }

@@ -37,6 +37,7 @@ export const NATIVE_RUNTIMES = [
   'python',
   'javascript',
   'vm',
+  'wasm',
 ] as const satisfies readonly RuntimeName[];
 
 /** Turns an assignment into a command. Each native runtime has its own launcher. */

@@ -34,6 +34,8 @@ import type { LogQuery } from '../../ports/runtime.ts';
 import { CHUNK_BYTES, type CopyProgress, copyRange, copyRest, readRange } from './file-ranges.ts';
 import type { LogIndex, Timestamper } from './log-index.ts';
 
+export const LOG_FILE = 'output.log';
+
 /** How much of a flood is kept. Copying more takes so long that the disk could fill meanwhile. */
 const FLOOD_KEPT_BYTES = 256 * 1024;
 /** A burst is a flood when the file is larger than this many times its limit. */
@@ -81,11 +83,15 @@ export class LogFile {
   /** `maxBytes` is the limit of each of the two files. */
   constructor(directory: string, maxBytes: number) {
     this.#directory = directory;
-    this.#current = join(directory, 'output.log');
-    this.#older = join(directory, 'output.log.1');
+    this.#current = join(directory, LOG_FILE);
+    this.#older = join(directory, `${LOG_FILE}.1`);
     this.#maxBytes = maxBytes;
     this.#start = sizeOf(this.#older);
     this.#checkedTo = this.#end();
+  }
+
+  get isOverLimit(): boolean {
+    return sizeOf(this.#current) > this.#maxBytes;
   }
 
   /** A descriptor for the instance to write to; the caller closes it. */

@@ -6,11 +6,17 @@ import type { Detection, Runtime } from '../../ports/runtime.ts';
 import { lazyLauncher } from './launcher.ts';
 import { type NativeComponents, type NativeInit, NativeRuntime } from './supervisor.ts';
 
-async function detectNode(): Promise<Detection> {
+export async function detectNode(): Promise<Detection> {
   return { available: true, detail: `Node ${process.versions.node}` };
 }
 
 export function createJavaScriptRuntime(components: NativeComponents, init: NativeInit): Runtime {
   const load = async () => (await import('./javascript.ts')).prepareJavaScript();
   return new NativeRuntime(lazyLauncher('javascript', detectNode, load), components, init);
+}
+
+/** For services. Tasks have warm processes: wasm-tasks.ts. */
+export function createWasmRuntime(components: NativeComponents, init: NativeInit): Runtime {
+  const load = async () => (await import('./wasm.ts')).prepareWasm();
+  return new NativeRuntime(lazyLauncher('wasm', detectNode, load), components, init);
 }

@@ -191,7 +191,9 @@ describe('invalid manifests', () => {
     [
       'has an unknown runtime',
       good.replace('process', 'vax'),
-      ['web.yaml:6:12: spec.runtime: runtime is one of process, python, javascript, container, vm'],
+      [
+        'web.yaml:6:12: spec.runtime: runtime is one of process, python, javascript, container, vm, wasm',
+      ],
     ],
     [
       'has a bad name',

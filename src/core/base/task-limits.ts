@@ -27,4 +27,8 @@ export const taskLimits = {
   taskResultsLength: 512 * 1024,
   /** Ended tasks whose whole output a node keeps, the last ones. Protects its disk. */
   taskOutputs: 64,
+  /** How long a process waits for the next task of its WebAssembly module. Protects memory. */
+  wasmIdleMs: 5_000,
+  /** Such waiting processes on one node. They have reserved nothing, so this protects its memory. */
+  wasmIdleProcesses: 8,
 } as const;

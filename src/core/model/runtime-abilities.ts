@@ -32,6 +32,14 @@ const INABILITIES: Readonly<Record<RuntimeName, Partial<Record<Ability, string>>
     useVolumes: 'use a disk, which lasts as long as its instance, or a container',
     useFiles: 'use env, or put the files into the initrd or the disk',
   },
+  // WASI preview 1 has neither signals nor calls that open a socket.
+  wasm: {
+    listen: 'run it as a task, or serve with runtime javascript, process or container',
+    connect: 'use runtime javascript, process or container',
+    useObjects: 'run it as a task with inputs and outputs',
+    stopPolitely: 'it ends at once, so leave stopGrace out',
+    receiveSignals: 'use onChange: restart, or none if it reads the file again by itself',
+  },
 };
 
 export function isAble(runtime: RuntimeName, ability: Ability): boolean {

@@ -65,7 +65,7 @@ describe('service schema', () => {
     expect(messagesFor({ user: 'pi', isolation: 'none' }).join()).toContain('leave out user');
     expect(messagesFor({ user: 'pi' })).toEqual([]);
     expect(messagesFor({ runtime: 'vax' }).join()).toContain(
-      'runtime is one of process, python, javascript, container, vm',
+      'runtime is one of process, python, javascript, container, vm, wasm',
     );
   });
 

@@ -31,6 +31,7 @@ import { explainMisspelt } from './templates.ts';
 import { disconnectSchema, restartSchema, updateSchema } from './update-and-restart.ts';
 import { checkVm } from './vm.ts';
 import { checkVolumes, volumesSchema } from './volume.ts';
+import { checkModule } from './wasm.ts';
 
 export const API_VERSION = 'tendril/v1';
 
@@ -268,6 +269,15 @@ const scriptSpec = z.strictObject({
   ...common,
 });
 
+const wasmSpec = z.strictObject({
+  runtime: z.literal('wasm'),
+  /** The path of a module in `artifacts`. In a manifest, `moduleFile` can name a local file. */
+  module: filePathSchema,
+  args: scriptSpec.shape.args,
+  ...native,
+  ...common,
+});
+
 const containerSpec = z.strictObject({
   runtime: z.literal('container'),
   /** For example `busybox`, `busybox:1.36` or `busybox@sha256:...`. */
@@ -303,7 +313,7 @@ const vmSpec = z.strictObject({
   ...common,
 });
 
-const specs = [processSpec, scriptSpec, containerSpec, vmSpec] as const;
+const specs = [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] as const;
 const runtimes = specs.flatMap(({ shape }) => shape.runtime.def.values);
 
 export const serviceSpecSchema = z
@@ -359,7 +369,7 @@ export function pathOfNul(value: unknown): (string | number)[] | null {
 const declaredSpecSchema = serviceSpecSchema.check((context) => {
   const refuse = (path: (string | number)[], message: string) =>
     context.issues.push({ code: 'custom', path, message, input: context.value });
-  context.issues.push(...checkAbilities(context.value));
+  context.issues.push(...checkAbilities(context.value), ...checkModule(context.value));
   const path = pathOfNul(context.value);
   if (path !== null) refuse(path, 'has a NUL character, which no program can be given');
   const { env, files } = context.value;

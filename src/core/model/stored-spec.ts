@@ -18,7 +18,7 @@ export const SPEC_FORMAT = 2;
 /** `update.provenAfter` where none was written. */
 const OLD_PROVEN_AFTER_MS = 2_000;
 const NEW_PROVEN_AFTER_MS = 10_000;
-const [processSpec, scriptSpec, containerSpec, vmSpec] = serviceSpecSchema.def.options;
+const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSchema.def.options;
 const contents = {
   sealed: z.optional(sealedSecretsSchema),
   blobs: z.optional(z.readonly(z.array(instanceBlobSchema))),
@@ -29,6 +29,7 @@ export const storedSpecSchema = z.discriminatedUnion('runtime', [
   z.extend(scriptSpec, contents),
   z.extend(containerSpec, contents),
   z.extend(vmSpec, contents),
+  z.extend(wasmSpec, contents),
 ]);
 
 const storedForms = new WeakMap<ServiceSpec, unknown>();

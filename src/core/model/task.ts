@@ -8,6 +8,7 @@ import { checkAbilities } from './runtime-abilities.ts';
 import { VARIABLE_PATTERN } from './secrets.ts';
 import { nameSchema, serviceSpecSchema } from './service.ts';
 import { type TaskWork, taskRulesSchema } from './task-messages.ts';
+import { checkModule } from './wasm.ts';
 
 export const TASK_STATES = [
   'QUEUED',
@@ -34,13 +35,14 @@ const OF_SERVICES = {
   health: true,
   selfOrganising: true,
 } as const;
-const [processSpec, scriptSpec, containerSpec, vmSpec] = serviceSpecSchema.def.options;
+const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSchema.def.options;
 
 export const taskSpecSchema = z.discriminatedUnion('runtime', [
   z.extend(z.omit(processSpec, OF_SERVICES), taskRulesSchema.shape),
   z.extend(z.omit(scriptSpec, OF_SERVICES), taskRulesSchema.shape),
   z.extend(z.omit(containerSpec, OF_SERVICES), taskRulesSchema.shape),
   z.extend(z.omit(vmSpec, OF_SERVICES), taskRulesSchema.shape),
+  z.extend(z.omit(wasmSpec, OF_SERVICES), taskRulesSchema.shape),
 ]);
 export type TaskSpec = z.output<typeof taskSpecSchema>;
 
@@ -79,6 +81,7 @@ export const declaredTaskSchema = z.discriminatedUnion('runtime', [
   z.extend(taskSpecSchema.def.options[1], starts),
   z.extend(taskSpecSchema.def.options[2], starts),
   z.extend(taskSpecSchema.def.options[3], starts),
+  z.extend(taskSpecSchema.def.options[4], starts),
 ]);
 export type DeclaredTask = z.output<typeof declaredTaskSchema>;
 
@@ -91,7 +94,7 @@ export function workOf(spec: TaskSpec | DeclaredTask): TaskWork {
 export function checkProgram(context: z.core.ParsePayload<TaskSpec | DeclaredTask>): void {
   if (context.issues.length > 0) return;
   const { data, error } = serviceSpecSchema.safeParse(partsOf(context.value).program);
-  if (data) context.issues.push(...checkAbilities(data));
+  if (data) context.issues.push(...checkAbilities(data), ...checkModule(data));
   for (const { message, path } of error?.issues ?? [])
     context.issues.push({ code: 'custom', input: context.value, message, path });
 }

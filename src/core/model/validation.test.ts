@@ -55,12 +55,12 @@ describe('validate', () => {
     [
       'an unknown runtime',
       { runtime: 'docker' },
-      'spec.runtime: runtime is one of process, python, javascript, container, vm',
+      'spec.runtime: runtime is one of process, python, javascript, container, vm, wasm',
     ],
     [
       'no runtime',
       { runtime: undefined },
-      'spec.runtime: runtime is one of process, python, javascript, container, vm',
+      'spec.runtime: runtime is one of process, python, javascript, container, vm, wasm',
     ],
     [
       'a fraction',

@@ -1,0 +1,204 @@
+/**
+ * The program that runs WebAssembly modules with WASI preview 1, in the process of an instance.
+ *
+ * The user of an instance cannot reach the files of tendril, so it gets the text of these functions
+ * as a script. They must use nothing of this file but each other, and import only types.
+ *
+ *   node host.cjs MODULE once ARGUMENT...   runs the module, and ends with its exit code
+ *   node host.cjs MODULE serve SOCKET       runs it once for each `WasmJob` that arrives
+ */
+
+/** One line of JSON on the socket. The answer is one byte: the exit code. */
+export interface WasmJob {
+  readonly args: readonly string[];
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** The module sees it as `/`. */
+  readonly folder: string;
+  readonly outputFile: string;
+  readonly exitFile: string;
+}
+
+interface NodeModules {
+  readonly fs: typeof import('node:fs');
+  readonly net: typeof import('node:net');
+  readonly readline: typeof import('node:readline');
+  readonly wasi: typeof import('node:wasi');
+}
+
+interface ModuleExit {
+  readonly exitCode: number;
+  /** A line for the output; empty if the module has ended by itself. */
+  readonly problem: string;
+  readonly memoryBytes: number;
+}
+
+interface ModuleInstance {
+  readonly exports: { readonly memory: { readonly buffer: ArrayBuffer } };
+}
+
+/** Node has this object, but its types come only with those of browsers. */
+declare const WebAssembly: {
+  readonly Module: {
+    new (bytes: Uint8Array): object;
+    imports(module: object): { readonly module: string; readonly name: string }[];
+    exports(module: object): { readonly name: string; readonly kind: string }[];
+  };
+  readonly Instance: new (module: object, imports: object) => ModuleInstance;
+  readonly Memory: new (size: { initial: number }) => object;
+};
+
+export function hostScript(): string {
+  const functions = [main, serve, openToAppend, compile, runModule, instantiate, openLinks];
+  const modules = ['fs', 'net', 'readline', 'wasi'].map(
+    (name) => `${name}: require('node:${name}')`,
+  );
+  return ["'use strict';", ...functions, `${main.name}({ ${modules.join(', ')} });`].join('\n');
+}
+
+function main(node: NodeModules): void {
+  const [path = '', mode, ...args] = process.argv.slice(2);
+  const module = compile(node, path);
+  if (mode === 'serve') serve(node, module, args[0] ?? '');
+  else {
+    const job = { args: [path, ...args], env: process.env, folder: process.cwd() };
+    // A second descriptor, because the module can close its standard error.
+    const errors = openToAppend(node, '/proc/self/fd/2');
+    const { exitCode, problem } = runModule(node, module, job, [0, 1, 2]);
+    node.fs.writeSync(errors, problem);
+    process.exit(exitCode);
+  }
+}
+
+/** If tendril ends, the present job goes on, and its exit code is in its file. */
+function serve(node: NodeModules, module: object | string, path: string): void {
+  const { fs, net, readline } = node;
+  const append = (path: string, text: string) => {
+    const file = openToAppend(node, path);
+    fs.writeSync(file, text);
+    fs.closeSync(file);
+  };
+  const socket = net.connect(path);
+  const end = () => process.exit(0);
+  const jobs = readline.createInterface({ input: socket }).on('error', end).on('close', end);
+  let garbageBytes = 0;
+  jobs.on('line', (line) => {
+    const job: WasmJob = JSON.parse(line);
+    // Such as a full disk. The process ends, and its own output is not kept.
+    process.removeAllListeners('uncaughtExceptionMonitor');
+    process.on('uncaughtExceptionMonitor', (error) => append(job.outputFile, `${error}\n`));
+    const output = () => openToAppend(node, job.outputFile);
+    const files = [fs.openSync('/dev/null', 'r'), output(), output()] as const;
+    const { exitCode, memoryBytes, problem } = runModule(node, module, job, files);
+    if (problem !== '') append(job.outputFile, problem);
+    append(job.exitFile, `${exitCode}\n`);
+    socket.write(Uint8Array.of(exitCode));
+    // The memory of ended instances counts against the limit of the next one.
+    garbageBytes += memoryBytes;
+    if (garbageBytes < 8 * 2 ** 20) return;
+    garbageBytes = 0;
+    globalThis.gc?.();
+  });
+}
+
+function openToAppend({ fs }: NodeModules, path: string): number {
+  return fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_APPEND);
+}
+
+/** Returns the module, or why it cannot run. */
+function compile({ fs }: NodeModules, path: string): object | string {
+  const target = 'build it for WASI preview 1 (wasm32-wasip1)';
+  try {
+    const bytes = fs.readFileSync(path);
+    if (bytes.toString('latin1', 0, 4) !== '\0asm') return `it is no WebAssembly; ${target}`;
+    // The field `layer` of the component model's binary format.
+    if (bytes[6] === 1) return `it is a component, as for WASI preview 2; ${target}`;
+    const module = new WebAssembly.Module(bytes);
+    const foreign = WebAssembly.Module.imports(module).find(
+      (entry) => entry.module !== 'wasi_snapshot_preview1',
+    );
+    if (foreign)
+      return `it imports ${foreign.module}.${foreign.name}, which is not WASI; ${target}`;
+    const exported = WebAssembly.Module.exports(module).map(({ kind, name }) => `${kind} ${name}`);
+    const missing = ['function _start', 'memory memory'].find((one) => !exported.includes(one));
+    return missing ? `it is no program with _start and memory; ${target}` : module;
+  } catch (error) {
+    return String(error);
+  }
+}
+
+/** Closes the three files, and all files that the module has opened. */
+function runModule(
+  node: NodeModules,
+  module: object | string,
+  { args, env, folder }: Pick<WasmJob, 'args' | 'env' | 'folder'>,
+  [stdin, stdout, stderr]: readonly [number, number, number],
+): ModuleExit {
+  const preopens = { '/': folder, ...openLinks(node, folder, '') };
+  const wasi = new node.wasi.WASI({
+    version: 'preview1',
+    args: [...args],
+    env: { ...env, PWD: '/', ...(env.HOME === folder && { HOME: '/' }) },
+    ...{ preopens, stdin, stdout, stderr, returnOnExit: true },
+  });
+  const calls = wasi.wasiImport;
+  // WASI gives out the lowest free number, so none is as high as this count.
+  let descriptors = 3 + Object.keys(preopens).length;
+  const instance = instantiate(module, {
+    ...calls,
+    path_open: (...values: unknown[]) => {
+      descriptors += 1;
+      return calls.path_open(...values);
+    },
+    // A link could lead out of the folder. 58 is `notsup`.
+    path_symlink: () => 58,
+  });
+  let exitCode: number;
+  let problem = '';
+  // The codes are that of shells for a file that cannot be executed, and of wasmtime for a trap.
+  if (typeof instance === 'string') {
+    [exitCode, problem] = [126, `${args[0]} cannot run: ${instance}\n`];
+    // Without a memory, WASI closes no file.
+    wasi.initialize({ exports: { memory: new WebAssembly.Memory({ initial: 0 }) } });
+  } else {
+    try {
+      exitCode = Math.min(wasi.start(instance) >>> 0, 255);
+    } catch (error) {
+      [exitCode, problem] = [134, `${args[0]} trapped: ${error}\n`];
+    }
+  }
+  while (descriptors > 0) calls.fd_close(--descriptors);
+  const memoryBytes = typeof instance === 'string' ? 0 : instance.exports.memory.buffer.byteLength;
+  return { exitCode, problem, memoryBytes };
+}
+
+/** Returns the instance, or why there is none. */
+function instantiate(module: object | string, calls: object): ModuleInstance | string {
+  if (typeof module === 'string') return module;
+  try {
+    return new WebAssembly.Instance(module, { wasi_snapshot_preview1: calls });
+  } catch (error) {
+    return String(error);
+  }
+}
+
+/**
+ * Artifacts, secrets and volumes are links out of the working folder, which WASI does not follow.
+ * Replaces links to files by copies, and returns the links to folders by their paths in the module.
+ */
+function openLinks(node: NodeModules, top: string, folder: string): Record<string, string> {
+  const { fs } = node;
+  const folders: Record<string, string> = {};
+  for (const entry of fs.readdirSync(`${top}${folder}`, { withFileTypes: true })) {
+    const path = `${folder}/${entry.name}`;
+    const link = `${top}${path}`;
+    if (entry.isDirectory()) Object.assign(folders, openLinks(node, top, path));
+    const target = entry.isSymbolicLink() ? fs.statSync(link, { throwIfNoEntry: false }) : null;
+    if (target?.isDirectory()) folders[path] = link;
+    else if (target) {
+      const source = fs.realpathSync(link);
+      fs.unlinkSync(link);
+      fs.copyFileSync(source, link, fs.constants.COPYFILE_FICLONE);
+    }
+  }
+  return folders;
+}

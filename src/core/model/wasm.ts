@@ -1,0 +1,24 @@
+/** The rules for the module of `runtime: wasm` (docs/runtimes.md). */
+import type * as z from 'zod/mini';
+
+const namesOf = (path: string) => path.split('/').filter((name) => name !== '' && name !== '.');
+
+/** The artifact that is the module, or the folder that contains it. */
+export function artifactOfModule<Artifact extends { readonly path: string }>(
+  module: string,
+  artifacts: readonly Artifact[],
+): Artifact | undefined {
+  const names = namesOf(module);
+  return artifacts.find(({ path }) => namesOf(path).every((name, at) => name === names[at]));
+}
+
+export function checkModule(spec: {
+  readonly module?: string;
+  readonly artifacts: readonly { readonly path: string }[];
+}): z.core.$ZodRawIssue[] {
+  const { artifacts, module } = spec;
+  if (module === undefined || artifactOfModule(module, artifacts)) return [];
+  const message =
+    'no entry of artifacts has this path; add one, or name a local file with moduleFile instead';
+  return [{ code: 'custom', input: spec, path: ['module'], message }];
+}
