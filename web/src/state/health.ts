@@ -16,6 +16,10 @@ export function severityOf(health: HealthLevel): number {
   return HEALTH_LEVELS.indexOf(health);
 }
 
+export function isProblem(health: HealthLevel): boolean {
+  return health === 'warning' || health === 'bad';
+}
+
 export function worstOf(levels: Iterable<HealthLevel>): HealthLevel {
   let worst: HealthLevel = 'idle';
   for (const health of levels) if (severityOf(health) > severityOf(worst)) worst = health;

@@ -2,6 +2,11 @@
 import type { ComponentType } from 'preact';
 import type { IconName } from '../layout/icons.tsx';
 import { EventList } from './events/event-list.tsx';
+import { InstancesView } from './instances/instance-list.tsx';
+import { InstancePage } from './instances/instance-page.tsx';
+import { NodesView } from './nodes/node-list.tsx';
+import { NodePage } from './nodes/node-page.tsx';
+import { Overview } from './overview/overview.tsx';
 
 interface DashboardView {
   readonly title: string;
@@ -14,5 +19,8 @@ interface DashboardView {
 }
 
 export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, DashboardView>([
+  ['', { title: 'Overview', icon: 'overview', List: Overview }],
+  ['nodes', { title: 'Nodes', icon: 'nodes', List: NodesView, Detail: NodePage }],
+  ['instances', { title: 'Instances', List: InstancesView, Detail: InstancePage }],
   ['events', { title: 'Events', icon: 'events', List: EventList }],
 ]);

@@ -1,0 +1,6 @@
+/** The labels of a node, as `KEY=VALUE`. */
+import type { ChildView } from '../../../../src/core/model/views.ts';
+
+export function labelsOf({ summary }: ChildView): string[] {
+  return Object.entries(summary?.groups[0]?.labels ?? {}).map(([key, value]) => `${key}=${value}`);
+}

@@ -1,0 +1,84 @@
+/** All nodes below this orchestrator. */
+import type { UsedResource } from '../../../../src/core/model/node-use.ts';
+import type { ChildView } from '../../../../src/core/model/views.ts';
+import { Badge } from '../../components/badge.tsx';
+import { Meter } from '../../components/meter.tsx';
+import { Page } from '../../components/page.tsx';
+import { Empty, Notice } from '../../components/states.tsx';
+import { Table, type TableColumn } from '../../components/table.tsx';
+import { childCondition } from '../../state/health.ts';
+import { nodeHref } from '../../state/router.ts';
+import { capacityOf, Reserved } from './capacity.tsx';
+import { labelsOf } from './labels.ts';
+import { useNodes } from './use-nodes.ts';
+
+const COLUMNS: readonly TableColumn<ChildView>[] = [
+  {
+    title: 'Name',
+    value: ({ name }) => name,
+    cell: ({ name }) => <a href={nodeHref(name)}>{name}</a>,
+  },
+  {
+    title: 'State',
+    width: '6rem',
+    value: (node) => childCondition(node).label,
+    cell: (node) => <Badge {...childCondition(node)} />,
+  },
+  { title: 'Instances', width: '5.25rem', value: ({ instances }) => instances },
+  reservedColumn('CPU reserved', 'cpuMilli'),
+  reservedColumn('Memory reserved', 'memoryBytes'),
+  usedColumn('CPU used', 'cpu'),
+  usedColumn('Memory used', 'memory'),
+  { title: 'Labels', width: '12%', isOptional: true, value: (node) => labelsOf(node).join(' ') },
+];
+
+function reservedColumn(
+  title: string,
+  resource: 'cpuMilli' | 'memoryBytes',
+): TableColumn<ChildView> {
+  return {
+    title,
+    width: '15.5%',
+    isOptional: true,
+    value: (node) => capacityOf([node], resource).ratio,
+    cell: (node) => <Reserved of={[node]} resource={resource} />,
+  };
+}
+
+function usedColumn(title: string, resource: UsedResource): TableColumn<ChildView> {
+  return {
+    title,
+    width: '10.5%',
+    isOptional: true,
+    value: ({ use }) => use?.[resource] ?? -1,
+    cell: ({ use }) => (use ? <Meter ratio={use[resource] / 100} /> : '–'),
+  };
+}
+
+export function NodesView() {
+  const { items, unanswered } = useNodes();
+  return (
+    <Page title="Nodes">
+      {unanswered.length > 0 && (
+        <Notice health="warning" title="The nodes of some clusters are missing">
+          {unanswered.map(({ cluster, reason }) => `${cluster}: ${reason}`).join('; ')}
+        </Notice>
+      )}
+      <Table
+        label="nodes"
+        rows={items}
+        columns={COLUMNS}
+        keyOf={({ name }) => name}
+        empty={<NoNodes />}
+      />
+    </Page>
+  );
+}
+
+export function NoNodes() {
+  return (
+    <Empty title="No nodes yet">
+      <code>tendril token create --role worker</code> prints the command with which a machine joins.
+    </Empty>
+  );
+}

@@ -1,0 +1,64 @@
+/** One node of this orchestrator: what it has, and what it runs. */
+import { type ChildView, isConnected } from '../../../../src/core/model/views.ts';
+import { Usage } from '../../charts/usage.tsx';
+import { Age } from '../../components/age.tsx';
+import { Badge } from '../../components/badge.tsx';
+import { Facts, Page, Section } from '../../components/page.tsx';
+import { Empty, Notice } from '../../components/states.tsx';
+import { childCondition } from '../../state/health.ts';
+import { children, events, instances } from '../../state/live.ts';
+import { href } from '../../state/router.ts';
+import { EventTable } from '../events/event-list.tsx';
+import { InstanceTable } from '../instances/instance-list.tsx';
+import { Reserved } from './capacity.tsx';
+import { labelsOf } from './labels.ts';
+
+export function NodePage({ name }: { readonly name: string }) {
+  const node = children.value.find((child) => child.name === name && child.kind === 'node');
+  if (node === undefined)
+    return (
+      <Page title={name}>
+        <Empty title="This orchestrator has no such node">
+          <a href={href('nodes')}>Show all nodes</a>
+        </Empty>
+      </Page>
+    );
+  const condition = childCondition(node);
+  return (
+    <Page title={name} badge={<Badge {...condition} />}>
+      {!isConnected(node) && (
+        <Notice health={condition.health} title="The node is not connected">
+          Check that tendril runs there, and that it reaches this orchestrator:{' '}
+          <code>tendril doctor</code>
+        </Notice>
+      )}
+      <Facts facts={factsOf(node)} />
+      <Usage path={`/v1/readings/nodes/${name}`} />
+      <Section title="Instances">
+        <InstanceTable instances={instances.value.filter(({ child }) => child === name)} />
+      </Section>
+      <Section title="Events">
+        <EventTable events={events.value.filter(({ subject }) => subject === `node/${name}`)} />
+      </Section>
+    </Page>
+  );
+}
+
+function factsOf(node: ChildView) {
+  const { summary, software, registeredAtMs, lastHeardMs } = node;
+  const { architecture, runtimes, position } = summary?.groups[0] ?? {};
+  const roundTripMs = summary?.roundTripMs;
+  return {
+    'CPU reserved': summary && <Reserved of={[node]} resource="cpuMilli" />,
+    'Memory reserved': summary && <Reserved of={[node]} resource="memoryBytes" />,
+    'Disk reserved': summary && <Reserved of={[node]} resource="diskBytes" />,
+    Architecture: architecture,
+    Runtimes: runtimes?.join(', '),
+    Labels: labelsOf(node).join(', '),
+    Position: position && `${position.latitude}, ${position.longitude}`,
+    'Round trip': roundTripMs !== undefined && `${Math.round(roundTripMs)} ms`,
+    Version: software,
+    Age: <Age sinceMs={registeredAtMs} />,
+    'Silent for': !isConnected(node) && lastHeardMs !== null && <Age sinceMs={lastHeardMs} />,
+  };
+}

@@ -1,0 +1,29 @@
+/** The nodes of this orchestrator and of all clusters below it. */
+import { useMemo } from 'preact/hooks';
+import type { NodeList } from '../../../../src/api/schemas.ts';
+import { useAnswer } from '../../api/use-answer.ts';
+import { children, compareNames } from '../../state/live.ts';
+
+/** The watch sends neither the nodes of clusters, nor the use of any node. */
+const EVERY_MS = { withClusters: 3_000, forUse: 15_000 };
+
+export function useNodes(): NodeList {
+  const own = children.value;
+  const hasClusters = own.some(({ kind }) => kind === 'cluster');
+  const { value } = useAnswer<NodeList>(
+    '/v1/nodes?recursive=true',
+    hasClusters ? EVERY_MS.withClusters : EVERY_MS.forUse,
+  );
+  return useMemo(() => {
+    const polled = value?.items ?? [];
+    const uses = new Map(polled.map(({ name, use }) => [name, use]));
+    const ownNodes = own
+      .filter(({ kind }) => kind === 'node')
+      .map((node) => ({ ...node, use: uses.get(node.name) }));
+    const items = [...ownNodes, ...polled.filter(({ name }) => name.includes('/'))]
+      // A node of a formed cluster is also in the list of that cluster.
+      .filter(({ state }) => state !== 'used')
+      .sort((a, b) => compareNames(a.name, b.name));
+    return { items, unanswered: value?.unanswered ?? [] };
+  }, [own, value]);
+}

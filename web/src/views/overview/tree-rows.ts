@@ -1,0 +1,67 @@
+/** Clusters and nodes as the rows of a tree. */
+import type { ChildView } from '../../../../src/core/model/views.ts';
+import { type Condition, childCondition, isProblem, severityOf } from '../../state/health.ts';
+
+export interface TreeRow extends Condition {
+  /** Such as `garching` or `garching/n2`. */
+  readonly path: string;
+  readonly isCluster: boolean;
+  /** The children of which it is the sum. */
+  readonly parts: readonly ChildView[];
+  readonly below: readonly TreeRow[];
+}
+
+/** `nodes`: with their paths. Clusters of clusters are known only from these paths. */
+export function buildTree(
+  clusters: readonly ChildView[],
+  nodes: readonly ChildView[],
+  prefix = '',
+): TreeRow[] {
+  const views = new Map(clusters.map((cluster) => [cluster.name, cluster]));
+  const nodesByCluster = new Map(clusters.map(({ name }): [string, ChildView[]] => [name, []]));
+  const leaves: TreeRow[] = [];
+  for (const node of nodes) {
+    const end = node.name.indexOf('/', prefix.length);
+    if (end === -1) {
+      leaves.push({
+        ...childCondition(node),
+        path: node.name,
+        isCluster: false,
+        parts: [node],
+        below: [],
+      });
+      continue;
+    }
+    const path = node.name.slice(0, end);
+    if (!nodesByCluster.has(path)) nodesByCluster.set(path, []);
+    nodesByCluster.get(path)?.push(node);
+  }
+  const branches = [...nodesByCluster].map(([path, inside]) => {
+    const view = views.get(path);
+    return {
+      ...clusterCondition(view, inside),
+      path,
+      isCluster: true,
+      parts: view ? [view] : inside,
+      below: buildTree([], inside, `${path}/`),
+    };
+  });
+  return [...branches, ...leaves];
+}
+
+/** A cluster that is ready shows the worst state of its nodes. */
+function clusterCondition(view: ChildView | undefined, nodes: readonly ChildView[]): Condition {
+  if (view !== undefined && view.state !== 'ready') return childCondition(view);
+  const problems = nodes.map(childCondition).filter(({ health }) => isProblem(health));
+  const [worst] = problems.sort((a, b) => severityOf(b.health) - severityOf(a.health));
+  if (worst === undefined) return { health: 'good', label: 'ready' };
+  const count = problems.filter(({ label }) => label === worst.label).length;
+  return { health: worst.health, label: `${count} ${worst.label}` };
+}
+
+export function visibleRows(
+  rows: readonly TreeRow[],
+  isOpen: (row: TreeRow) => boolean,
+): TreeRow[] {
+  return rows.flatMap((row) => (isOpen(row) ? [row, ...visibleRows(row.below, isOpen)] : row));
+}
