@@ -119,6 +119,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./upgrade.ts')).upgrade,
   },
   {
+    name: 'edgeio',
+    summary: "edgeIO's experiment: memory and cores of a cluster while nodes come and go",
+    load: async () => (await import('./edgeio.ts')).edgeio,
+  },
+  {
     name: 'tasks',
     summary: 'tasks: order and speed of the queue, and processes on two nodes',
     load: async () => (await import('./tasks/tasks.ts')).tasks,

@@ -30,6 +30,8 @@ export interface LinePlot {
   /** Default: an entry for each series. */
   readonly legend?: readonly LegendEntry[];
   readonly marks?: readonly Mark[];
+  /** Vertical lines with a label. */
+  readonly moments?: readonly Omit<Mark, 'y'>[];
   /** Draws a dot at each point. */
   readonly hasDots?: boolean;
 }
@@ -116,9 +118,16 @@ export function linePlot(plot: LinePlot): string {
         ...(isDashed ? { 'stroke-dasharray': DASHES } : {}),
       }),
     ),
+    ...(plot.moments ?? []).map((moment) => momentLine(x.at(moment.x), moment.text)),
     ...lines,
     ...crosses,
   ]);
+}
+
+function momentLine(x: number, label: string): string {
+  const style = { class: 'level', 'stroke-dasharray': '2 3' };
+  const top = text(x, MARGIN.top - 5, label, { class: 'tiny', 'text-anchor': 'middle' });
+  return line(x, MARGIN.top, x, HEIGHT - MARGIN.bottom, style) + top;
 }
 
 export function barPlot(plot: BarPlot): string {
