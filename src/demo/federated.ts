@@ -60,6 +60,7 @@ The clusters run until Ctrl-C. In another terminal:
   . ${directory}/env    # first: set up tendril for this demo
   tendril task submit train --follow    # one more round
   tendril object list    # the model and the updates
-  tendril get tasks`);
+  tendril get tasks
+  tendril dashboard    # all of it in a browser`);
   if (!signal.aborted) await once(signal, 'abort');
 }

@@ -49,6 +49,7 @@ const nodes = [
 ];
 const scene: Scene = {
   url: 'https://127.0.0.1:17443',
+  dashboardLink: `http://127.0.0.1:40000/#code=${'x'.repeat(24)}`,
   directory: '/tmp/tendril-demo-abcdef',
   clusters: ['garching', 'potsdam'].map((name) => ({ name, nodes: ['n1', 'n2', 'n3'] })),
   pids: new Map(
@@ -84,6 +85,7 @@ test('a small terminal shows the tree, the instances and the commands', () => {
   for (const word of [
     'https://127.0.0.1:17443',
     ...scene.instances.map(({ id }) => id),
+    scene.dashboardLink,
     'not deployed',
     'kill -9 4000003',
     'env',

@@ -6,6 +6,8 @@ import type { ChildView, EventView, InstanceView } from '../core/model/views.ts'
 
 export interface Scene {
   readonly url: string;
+  /** It has not been used yet. */
+  readonly dashboardLink: string;
   readonly directory: string;
   /** Names as in plan.ts. */
   readonly clusters: readonly { readonly name: string; readonly nodes: readonly string[] }[];
@@ -33,7 +35,8 @@ const HINTS_KEPT = 7;
 
 /** Returns lines that fit into `size`. */
 export function drawFrame(scene: Scene, size: Size, paint: Painter): string[] {
-  const fixed = [...drawHead(scene, size, paint), '', ...drawTree(scene, size, paint), ''];
+  const dashboard = `Dashboard: ${paint.place(scene.dashboardLink)}`;
+  const fixed = [...drawHead(scene, size, paint), dashboard, ...drawTree(scene, size, paint), ''];
   const hints = drawHints(scene, size, paint);
   const room = size.rows - fixed.length;
   const instances = drawInstances(

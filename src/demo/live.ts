@@ -1,5 +1,6 @@
 /** Shows the running demo: as an updated table on a terminal, else as lines. */
 import { setTimeout as delay } from 'node:timers/promises';
+import { DashboardProxy } from '../cli/dashboard/dashboard-proxy.ts';
 import type { Painter } from '../cli/output/painter.ts';
 import { printable } from '../cli/shell.ts';
 import type { ChildView, EventView, InstanceView } from '../core/model/views.ts';
@@ -33,9 +34,15 @@ export async function showLive(
   const startedAtMs = Date.now();
   let answeredAtMs = startedAtMs;
   let state: DemoState = await load(edge);
+  let dashboardLink = '';
+  const dashboard = new DashboardProxy(edge.client.transport, (link) => {
+    dashboardLink = link;
+  });
+  await dashboard.open(0);
   const sceneNow = (): Scene => ({
     ...state,
     url: edge.url,
+    dashboardLink,
     directory: edge.directory,
     clusters: edge.sites.map(({ cluster, nodes }) => ({ name: cluster, nodes })),
     pids: pidsOf(edge),
@@ -64,6 +71,7 @@ export async function showLive(
     }
   } finally {
     view.end();
+    dashboard.close();
   }
   await loading;
 }
@@ -139,6 +147,7 @@ class LineView {
   show(scene: Scene): void {
     if (this.#first) this.#introduce(scene);
     this.#first = false;
+    this.#showState('dashboard', scene.dashboardLink);
     for (const [name, { state }] of scene.children) this.#showState(name, state);
     for (const { id, state, node, endpoints, reason } of scene.instances) {
       const at = endpoints.map(({ address, port }) => ` at ${address}:${port}`).join('');

@@ -71,7 +71,7 @@ async function operations(): Promise<Operation[]> {
   );
 }
 
-test('without a certificate or token, only health, the CA and joining are open', async () => {
+test('without a certificate or token, the API offers only health, the CA and joining', async () => {
   const all = await operations();
   expect(all.length).toBeGreaterThan(20);
   const answered: string[] = [];
@@ -95,6 +95,28 @@ test('without a certificate or token, only health, the CA and joining are open',
     'join 400 invalid_request',
     'joinReplica 400 invalid_request',
   ]);
+});
+
+test('strangers get the files of the dashboard, and no other file', async () => {
+  const get = (path: string, headers = {}) =>
+    rawRequest(`${context.server}${path}`, { caPem: context.caPem, headers });
+  const page = await get('/');
+  expect(page.headers).toMatchObject({
+    'cache-control': 'no-cache',
+    'x-content-type-options': 'nosniff',
+  });
+  expect(page.headers['set-cookie']).toBeUndefined();
+  for (const directive of ["script-src 'self';", "frame-ancestors 'none'"])
+    expect(page.headers['content-security-policy']).toContain(directive);
+  const [script] = /assets\/[\w-]+\.js/.exec(page.text) ?? [];
+  expect((await get(`/${script}`, { 'accept-encoding': 'gzip, br' })).headers).toMatchObject({
+    'content-type': 'text/javascript; charset=utf-8',
+    'content-encoding': 'br',
+    'cache-control': expect.stringContaining('immutable'),
+  });
+  expect((await get('/assets/missing.js')).status).toBe(404);
+  for (const path of ['/assets/..%2f..%2ftendril.js', '/assets/', '/tendril.js', '/session'])
+    expect([path, (await get(path)).status]).toEqual([path, 401]);
 });
 
 test('no upgrade without a certificate', async () => {

@@ -20,17 +20,13 @@ export function register(program: Command, shell: Shell): void {
     withTransport(shell, called, async (transport) => {
       // A wrong address, token or cluster is an error of the command, not of the page.
       await transport.json('GET', '/v1/status');
-      const proxy = new DashboardProxy(transport);
-      await proxy.open(port);
-      const printLink = () => void shell.stdout.write(`${proxy.newLink()}\n`);
       shell.stderr.write(
-        `Dashboard of ${transport.destination}\n` +
-          'The link works once. Enter prints a new link, and Ctrl-C ends the dashboard.\n',
+        `Dashboard of ${transport.destination}, until Ctrl-C.\n` +
+          'Open this link. Each link works once, and a new one follows when it is used.\n',
       );
-      printLink();
-      shell.stdin.on('data', printLink);
+      const proxy = new DashboardProxy(transport, (link) => shell.stdout.write(`${link}\n`));
+      await proxy.open(port);
       if (!transport.ended.aborted) await once(transport.ended, 'abort');
-      shell.stdin.destroy();
       proxy.close();
       throw new Exit('interrupted');
     }),

@@ -13,29 +13,24 @@ import { HintedError } from '../hinted-error.ts';
 
 /** Any port, because `ssh -L` may change it. */
 const LOOPBACK_HOST = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d+)?$/;
-const NEW_LINK_HINT = 'Press Enter where the dashboard was started, and open the new link.';
+const NEW_LINK_HINT = 'Open the newest link in the terminal where the dashboard was started.';
 
 export class BrowserAccess {
   readonly #cookie: string;
   readonly #key = newSecret();
-  #code: string | null = null;
+  /** A new one replaces it when it is used. */
+  code = newSecret();
 
   /** `port`: browsers keep the cookies of all ports together, so it is part of the name. */
   constructor(port: number) {
     this.#cookie = `tendril-${port}=${newSecret()}`;
   }
 
-  /** Replaces the previous code. */
-  newCode(): string {
-    this.#code = newSecret();
-    return this.#code;
-  }
-
   /** Returns the key and the value for `Set-Cookie`. Throws `unauthenticated`. */
   redeemCode(code: string): { readonly key: string; readonly setCookie: string } {
-    if (this.#code === null || !isSame(code, this.#code))
+    if (!isSame(code, this.code))
       throw new HintedError('unauthenticated', 'the link is used or outdated', [], NEW_LINK_HINT);
-    this.#code = null;
+    this.code = newSecret();
     return { key: this.#key, setCookie: `${this.#cookie}; HttpOnly; SameSite=Strict; Path=/` };
   }
 

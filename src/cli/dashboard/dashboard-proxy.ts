@@ -22,12 +22,15 @@ const OWN_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'no
 
 export class DashboardProxy {
   readonly #transport: ApiTransport;
+  readonly #onLink: (link: string) => void;
   readonly #server = createServer();
   readonly #webSockets = new WebSocketServer({ ...SOCKET_OPTIONS, noServer: true });
   #access = new BrowserAccess(0);
   #port = 0;
 
-  constructor(transport: ApiTransport) {
+  /** `onLink`: gets the first link, and a new one each time a link is used. */
+  constructor(transport: ApiTransport, onLink: (link: string) => void) {
+    this.#onLink = onLink;
     this.#transport = transport;
     const handle = (request: IncomingMessage, response: ServerResponse) => {
       this.#route(request, response).catch((error: unknown) => refuse(response, error));
@@ -40,11 +43,7 @@ export class DashboardProxy {
   async open(port: number): Promise<void> {
     this.#port = await listenOnLoopback(this.#server, port);
     this.#access = new BrowserAccess(this.#port);
-  }
-
-  /** The link works once, and replaces the previous one. Browsers never send a fragment. */
-  newLink(): string {
-    return `http://${LOOPBACK}:${this.#port}/#code=${this.#access.newCode()}`;
+    this.#announceLink();
   }
 
   close(): void {
@@ -70,6 +69,12 @@ export class DashboardProxy {
     const body = await readBody(request, limits.strangerBodyBytes);
     const { key, setCookie } = this.#access.redeemCode(parseCode(body.toString()));
     sendJson(response.setHeader('set-cookie', setCookie), 200, { key });
+    this.#announceLink();
+  }
+
+  /** The code is in the fragment, which browsers send to no server. */
+  #announceLink(): void {
+    this.#onLink(`http://${LOOPBACK}:${this.#port}/#code=${this.#access.code}`);
   }
 
   async #forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
