@@ -24,7 +24,7 @@ import type { ReplicatedGroup } from './replicated-group.ts';
 export interface ApiBackendComponents {
   readonly clock: Clock;
   readonly identity: Pick<ReplicaIdentity, 'cipher' | 'replica'>;
-  readonly core: Pick<Orchestrator, 'viaOf'>;
+  readonly core: Pick<Orchestrator, 'viaOf' | 'viewContext'>;
   readonly driver: OrchestratorDriver;
   readonly group: ReplicatedGroup;
   readonly parent: Pick<ParentConnection, 'url'>;
@@ -72,7 +72,15 @@ export function createBackend(
       metrics: async () => {
         const { createMetrics } = await import('./metrics.ts'); // few orchestrators are scraped
         const relayCounters = components.relay.counters;
-        metrics ??= createMetrics({ backend, published, relayCounters, uplinkCounters });
+        const latestReadings = () =>
+          components.core.viewContext(clock.nowMs()).readings.latest(clock.nowMs());
+        metrics ??= createMetrics({
+          backend,
+          latestReadings,
+          published,
+          relayCounters,
+          uplinkCounters,
+        });
         return metrics.text();
       },
       parentUrl: () => parent.url,

@@ -5,9 +5,10 @@
 import { Gauge, Registry } from 'prom-client';
 import type { UplinkCounters } from '../adapters/mqtt/payload.ts';
 import { INSTANCE_STATES } from '../core/model/instance-state.ts';
-import { USED_RESOURCES } from '../core/model/node-use.ts';
+import type { LatestReadings } from '../core/orchestrator/reading-sums.ts';
 import type { OrchestratorBackend } from '../drivers/orchestrator-backend.ts';
 import type { PortUse } from '../drivers/port-publisher.ts';
+import { addReadingMetrics } from './reading-metrics.ts';
 import type { RelayCounters } from './relay.ts';
 
 export interface Metrics {
@@ -18,11 +19,13 @@ export interface Metrics {
 /** Values are computed only when they are read. */
 export function createMetrics({
   backend,
+  latestReadings,
   published,
   relayCounters,
   uplinkCounters,
 }: {
   readonly backend: OrchestratorBackend;
+  readonly latestReadings: () => LatestReadings;
   readonly published: { readonly uses: readonly PortUse[] };
   readonly relayCounters: RelayCounters;
   readonly uplinkCounters: UplinkCounters;
@@ -35,7 +38,13 @@ export function createMetrics({
   addStates(registry, backend);
   addNodeUse(registry, backend);
   addPublishedPorts(registry, published);
-  return { text: () => registry.metrics() };
+  const setReadings = addReadingMetrics(registry);
+  return {
+    text: () => {
+      setReadings(latestReadings());
+      return registry.metrics();
+    },
+  };
 }
 
 function addTotals(registry: Registry, backend: OrchestratorBackend): void {
@@ -139,7 +148,7 @@ function addStates(registry: Registry, backend: OrchestratorBackend): void {
 }
 
 function addNodeUse(registry: Registry, backend: OrchestratorBackend): void {
-  for (const resource of USED_RESOURCES)
+  for (const resource of ['cpu', 'memory'] as const)
     new Gauge({
       name: `tendril_node_${resource}_use_ratio`,
       help: `Use of the ${resource === 'cpu' ? 'CPU' : resource} by node, from 0 to 1.`,

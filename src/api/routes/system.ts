@@ -1,4 +1,5 @@
 /** The orchestrator itself. */
+import type { FastifyReply } from 'fastify';
 import { statusViewSchema } from '../../core/model/views.ts';
 import type { Api, RouteContext } from '../context.ts';
 import { healthSchema } from '../schemas.ts';
@@ -37,21 +38,13 @@ export function systemRoutes(
     () => context.backend.status(),
   );
 
-  api.get(
-    '/metrics',
-    {
-      schema: {
-        operationId: 'metrics',
-        summary: 'Returns metrics in the text format of Prometheus',
-        tags,
-        produces: ['text/plain'],
-      },
-    },
-    async (_request, reply) => {
-      reply.type('text/plain; version=0.0.4; charset=utf-8');
-      return reply.send(await context.backend.metrics());
-    },
-  );
+  const summary = 'Returns metrics in the text format of Prometheus';
+  const sendMetrics = async (_request: unknown, reply: FastifyReply) =>
+    reply.type('text/plain; version=0.0.4; charset=utf-8').send(await context.backend.metrics());
+  const schema = { operationId: 'metrics', summary, tags, produces: ['text/plain'] };
+  api.get('/metrics', { schema }, sendMetrics);
+  // A parent forwards only paths below /v1.
+  api.get('/v1/metrics', { schema: { hide: true } }, sendMetrics);
 
   api.get('/openapi.json', { schema: { hide: true } }, openApiDocument);
 }

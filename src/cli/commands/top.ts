@@ -1,18 +1,28 @@
-/** `tendril top [instances | nodes] [NAME]` */
-import type { Command } from 'commander';
+/** `tendril top [instances | nodes] [NAME]`, and `tendril top --history [KIND] [NAME]` */
+import { type Command, InvalidArgumentError } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
+import { READINGS_PATH, readingsViewSchema } from '../../core/model/readings-view.ts';
 import { TOP_PATH, type TopView, topViewSchema } from '../../core/model/top.ts';
 import { accept } from '../api/accept.ts';
 import { withTransport } from '../connect.ts';
+import { routeInCluster } from '../context/cluster-path.ts';
 import { findKind, parseKind } from '../kinds.ts';
 import { addExamples, addOutputOption, type OutputFormat } from '../options.ts';
 import { readableBytes, readableCpu, readablePercent } from '../output/amounts.ts';
 import { type Column, gridOf } from '../output/columns.ts';
+import { formatReadings } from '../output/readings.ts';
 import { formatTable } from '../output/table.ts';
 import { printable, type Shell } from '../shell.ts';
 import { cellContext } from './get.ts';
 
 const KINDS = ['instance', 'node'] as const;
+
+const HISTORY_KINDS = ['service', 'node', 'cluster'] as const;
+
+interface TopFlags {
+  readonly output: OutputFormat;
+  readonly history?: true;
+}
 
 /** In a cluster, each instance of the parent's service is a service: `parent:web-3`. */
 const OF_PARENT = /^parent:(.*)-[\d.]+$/;
@@ -42,11 +52,23 @@ export function register(program: Command, shell: Shell): void {
       'Measures the CPU and the memory that instances or nodes use now, and lists the busiest first. ' +
         'CPU is in cores, and 250m is a quarter of a core (docs/debugging.md).',
     )
-    .argument('[kind]', 'instances or nodes; can be left out before a name', 'instances')
-    .argument('[name]', 'only this instance, service, node or cluster');
+    .argument('[kind]', 'instances (default) or nodes; can be left out before a name')
+    .argument('[name]', 'only this instance, service, node or cluster')
+    .option(
+      '--history',
+      'show the last day instead: of all nodes, or of one service, node or cluster',
+    );
   addOutputOption(command, ['table', 'json']);
-  addExamples(command, 'tendril top', 'tendril top nodes', 'tendril top web').action(
-    async (first: string, second: string | undefined, flags: { output: OutputFormat }, called) => {
+  addExamples(
+    command,
+    'tendril top',
+    'tendril top nodes',
+    'tendril top web',
+    'tendril top --history cluster garching',
+  ).action(
+    async (written: string | undefined, second: string | undefined, flags: TopFlags, called) => {
+      if (flags.history) return showHistory(shell, called, historyPathOf(written, second));
+      const first = written ?? 'instances';
       const isName = second === undefined && !findKind(first, KINDS);
       const kind = isName ? 'instance' : parseKind(first, KINDS);
       const name = isName ? first : second;
@@ -76,4 +98,24 @@ export function register(program: Command, shell: Shell): void {
       else print(instanceColumns, instances);
     },
   );
+}
+
+/** The parts of the name before its last one are clusters: `garching/n1`. */
+function historyPathOf(first: string | undefined, second: string | undefined): string {
+  if (first === undefined) return READINGS_PATH;
+  if (second === undefined && findKind(first, HISTORY_KINDS))
+    throw new InvalidArgumentError(`Expected a name: tendril top --history ${first} NAME`);
+  const kind = second === undefined ? 'service' : parseKind(first, HISTORY_KINDS);
+  const names = (second ?? first).split('/').map(encodeURIComponent);
+  return routeInCluster(names.slice(0, -1), `${READINGS_PATH}/${kind}s/${names.at(-1)}`);
+}
+
+async function showHistory(shell: Shell, command: Command, path: string): Promise<void> {
+  const view = await withTransport(shell, command, async (transport) =>
+    accept(readingsViewSchema, await transport.json('GET', path)),
+  );
+  if (command.opts<TopFlags>().output === 'json') shell.stdout.write(`${JSON.stringify(view)}\n`);
+  else if (view.series.cpuMilli.every((value) => value === null))
+    shell.stderr.write('There is no reading yet.\n');
+  else shell.stdout.write(formatReadings(view));
 }

@@ -41,6 +41,7 @@ export interface LatestReadings {
 
 export class ReadingSums {
   readonly #components: ReadingSumsComponents;
+  readonly #maxHistories: number;
   readonly #reports = new Map<string, { readings: ChildReadings; atMs: number }>();
   readonly #histories = {
     all: new Map<string, ReadingHistory>(),
@@ -52,9 +53,10 @@ export class ReadingSums {
   /** The same object until the next round. */
   forParent: ChildReadings | undefined;
 
-  constructor(components: ReadingSumsComponents) {
+  constructor(components: ReadingSumsComponents, maxHistories: number = limits.readingHistories) {
     const { feed, state } = components;
     this.#components = components;
+    this.#maxHistories = maxHistories;
     feed.subscribe({
       observationsReset: () => {
         this.#reports.clear();
@@ -147,7 +149,7 @@ export class ReadingSums {
 
   #record(kind: 'all' | 'cluster' | 'service', name: string, reading: Reading, nowMs: number) {
     const histories = this.#histories[kind];
-    if (!histories.has(name) && histories.size < limits.readingHistories)
+    if (!histories.has(name) && histories.size < this.#maxHistories)
       histories.set(name, new ReadingHistory());
     histories.get(name)?.add(reading, nowMs, this.#components.uses.retentionMs);
   }

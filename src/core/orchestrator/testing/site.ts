@@ -217,7 +217,14 @@ export class TestOrchestrator {
     gone: readonly string[] = [],
     more: Pick<
       Partial<Report>,
-      'contents' | 'heartbeatMs' | 'published' | 'publishedAt' | 'summary' | 'tasks' | 'use'
+      | 'contents'
+      | 'heartbeatMs'
+      | 'published'
+      | 'publishedAt'
+      | 'readings'
+      | 'summary'
+      | 'tasks'
+      | 'use'
     > = {},
   ): void {
     const sequence = (this.#sequences.get(name) ?? 0) + 1;
