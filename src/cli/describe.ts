@@ -1,5 +1,7 @@
 /** Formats the output of `tendril describe`. */
+
 import { formatLabels, type ResourceKind } from '../core/kinds/kind.ts';
+import type { DeviceReport } from '../core/model/devices.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ChildKind } from '../core/model/membership.ts';
 import type { NodeUsageView } from '../core/model/node-use.ts';
@@ -205,6 +207,7 @@ export async function describeChild(
         ]),
       ),
     ),
+    ...(summary?.devices ? [section('Devices', deviceTable(summary.devices))] : []),
     ...(usage ? [section('Use', formatUsage(usage))] : []),
     section(
       'Instances',
@@ -239,7 +242,18 @@ function resourceFields(kind: ChildKind, summary: Summary): Field[] {
       'Disk',
       `${readableBytes(free.diskBytes)} free of ${readableBytes(total.diskBytes)}${isDiskFull ? fullDisk(kind) : ''}`,
     ],
+    ...optional(
+      'Devices',
+      Object.entries(total.devices ?? {})
+        .map(([name, count]) => `${name}: ${free.devices?.[name] ?? 0} free of ${count}`)
+        .join('\n'),
+    ),
   ];
+}
+
+function deviceTable(devices: readonly DeviceReport[]): string {
+  const rows = devices.map(({ kind, model, path, user = '' }) => [kind, path, user, model]);
+  return formatTable({ head: ['KIND', 'PATH', 'USED BY', 'MODEL'], rows });
 }
 
 function fullDisk(kind: ChildKind): string {

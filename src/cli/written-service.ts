@@ -61,6 +61,7 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
       cpu: cores(resources.cpu),
       ...(resources.memory !== undefined && { memory: bytes(resources.memory) }),
       disk: bytes(resources.disk),
+      ...(resources.devices && { devices: resources.devices }),
     },
     placement: withoutEmpty(placement),
     update: {

@@ -6,11 +6,13 @@
  *  - `health-checker.ts`: their health checks,
  *  - `usage-meter.ts`: the users of self-organising services,
  *  - `node-runtimes.ts`: which runtimes are available,
+ *  - `node-devices.ts`: which instance or task has which device,
  *  - `artifact-loader.ts`: the artifacts of instances and tasks,
  *  - `object-sockets.ts`: their access to objects,
  *  - `node-contents.ts`: the configs and secrets that it has as files,
  *  - `retries.ts`: actions that have to succeed in the end.
  */
+
 import { InputQueue } from '../async/input-queue.ts';
 import { Agent, type AgentInit } from '../core/agent/agent.ts';
 import type { AgentEffect, AgentInput } from '../core/agent/contract.ts';
@@ -20,19 +22,9 @@ import { CodedError } from '../core/model/errors.ts';
 import type { LabelChanges } from '../core/model/labels.ts';
 import type { RuntimeName } from '../core/model/service.ts';
 import { volumeOwner } from '../core/model/volume.ts';
-import type { Clock } from '../ports/clock.ts';
-import type { HostPorts } from '../ports/host-ports.ts';
-import type { HttpProbe } from '../ports/http-probe.ts';
-import type { LatencyProbe } from '../ports/latency-probe.ts';
-import type { Logger } from '../ports/logger.ts';
-import type { Meter } from '../ports/meter.ts';
-import type { NetworkRules } from '../ports/network-rules.ts';
-import type { RemovedOutputs } from '../ports/removed-outputs.ts';
 import type { Runtime } from '../ports/runtime.ts';
-import type { StartNotes } from '../ports/start-notes.ts';
-import type { Store } from '../ports/store.ts';
-import type { VolumeFolders } from '../ports/volume-folders.ts';
-import { ArtifactLoader, type OpenArtifacts } from './artifact-loader.ts';
+import type { AgentDriverComponents } from './agent-driver-components.ts';
+import { ArtifactLoader } from './artifact-loader.ts';
 import { AssignmentsFile } from './assignments-file.ts';
 import { closeAll } from './close-all.ts';
 import { assignmentCompleter, type CompleteAssignment } from './complete-assignment.ts';
@@ -40,48 +32,19 @@ import { HealthChecker } from './health-checker.ts';
 import { InstanceNetworks } from './instance-networks.ts';
 import { InstanceRunner } from './instance-runner.ts';
 import { NeedLog } from './need-log.ts';
-import { NodeContentsDriver, type NodeContentsSupport } from './node-contents.ts';
+import { NodeContentsDriver } from './node-contents.ts';
+import { NodeDevices } from './node-devices.ts';
 import { NodeLabels } from './node-labels.ts';
 import { NodeReadings } from './node-readings.ts';
 import { NodeRuntimes } from './node-runtimes.ts';
-import { type ObjectSocketSupport, ObjectSockets } from './object-sockets.ts';
+import { ObjectSockets } from './object-sockets.ts';
 import { OutputReader } from './output-reader.ts';
-import { ParentLink, type ParentLinkComponents } from './parent-link.ts';
+import { ParentLink } from './parent-link.ts';
 import { Retries } from './retries.ts';
-import { SecretOpener, type SecretOpenerComponents } from './secret-opener.ts';
-import type { ServiceProxySupport } from './service-proxy.ts';
+import { SecretOpener } from './secret-opener.ts';
 import { StartTracker } from './start-tracker.ts';
-import { TaskLoader, type TaskSupport } from './task-loader.ts';
+import { TaskLoader } from './task-loader.ts';
 import { UsageMeter } from './usage-meter.ts';
-
-export interface AgentDriverComponents {
-  readonly clock: Clock;
-  readonly store: Store;
-  /** All that this node supports, available or not. This driver opens and closes them. */
-  readonly runtimes: readonly Runtime[];
-  readonly meter: Omit<Meter, 'inventory'>;
-  /** Called for the first self-organising service. Rejects if this machine cannot measure users. */
-  readonly openLatencyProbe: () => Promise<LatencyProbe>;
-  readonly startNotes: StartNotes;
-  readonly removedOutputs: RemovedOutputs;
-  readonly secrets: SecretOpenerComponents;
-  readonly hostPorts: HostPorts;
-  readonly httpProbe: HttpProbe;
-  readonly parent: ParentLinkComponents;
-  readonly tasks: TaskSupport;
-  readonly openArtifacts: OpenArtifacts;
-  readonly contents: NodeContentsSupport;
-  readonly services: ServiceProxySupport;
-  readonly networkRules: NetworkRules;
-  readonly objects: ObjectSocketSupport;
-  readonly volumes: VolumeFolders;
-  readonly logger: Logger;
-  readonly onStreamRequest: (id: string) => void;
-  /** How long images stay that no instance uses, as the parent says. Null: for ever. */
-  readonly onImageRetention: (retentionMs: number | null) => void;
-  /** The agent cannot continue: the process should end. Instances run on. */
-  readonly onFailure: (error: Error) => void;
-}
 
 /** How often the free disk space is measured, at most. */
 const MEASURE_DISK_MS = 10_000;
@@ -111,6 +74,7 @@ export class AgentDriver {
   readonly #contents: NodeContentsDriver;
   readonly #networks: InstanceNetworks;
   readonly #objects: ObjectSockets;
+  readonly #devices: NodeDevices;
   readonly #inputs = new InputQueue<AgentInput>((input) => {
     for (const effect of this.core.step(this.#components.clock.nowMs(), input))
       this.#perform(effect);
@@ -152,9 +116,15 @@ export class AgentDriver {
       ...{ ...components.services, hostPorts, logger, rules: components.networkRules, store },
       hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
     });
-    const complete = assignmentCompleter(this.#labels, this.#secrets, (id) =>
-      this.#networks.variablesOf(id),
-    );
+    this.#devices = new NodeDevices({
+      ...{ logger, store, machine: components.devices },
+      changed: (devices) => this.#handle({ type: 'devicesChanged', devices }),
+      lost: (id, reason) => this.#handle({ type: 'deviceLost', id, reason }),
+    });
+    const complete = assignmentCompleter(this.#labels, this.#secrets, (id) => ({
+      ...this.#networks.variablesOf(id),
+      ...this.#devices.variablesOf(id),
+    }));
     this.complete = complete;
     this.artifacts = new ArtifactLoader(components.openArtifacts, {
       assignments: () => [...this.core.assignments, ...this.tasks.assignments],
@@ -165,6 +135,8 @@ export class AgentDriver {
       networks: this.#networks,
       objects: this.#objects,
       volumes: components.volumes,
+      devices: this.#devices,
+      isParentConnected: () => this.parentConnected,
       artifacts: this.artifacts,
       clock,
       logger,
@@ -184,6 +156,7 @@ export class AgentDriver {
     this.tasks = new TaskLoader(components.tasks, {
       node: this.#labels,
       artifacts: this.artifacts,
+      devices: this.#devices,
       free: () => this.core.freeForTasks,
       changed: (room, reports) => this.#handle({ type: 'tasksChanged', room, reports }),
       failed: this.#failed,
@@ -210,9 +183,12 @@ export class AgentDriver {
     this.#secrets.keepFilesOf([...assigned, ...found.map(({ id }) => id)]);
     await this.#objects.restore((saved?.assignments ?? []).filter(({ id }) => running.has(id)));
     const stopped = assigned.filter((id) => !running.has(id));
+    await this.#devices.restore(stopped);
     this.#handle({ type: 'restored', saved, found, ...this.#starts.restore(stopped, running) });
     this.#runtimes.detectMissing();
+    this.#devices.refresh();
     await this.tasks.start();
+    await this.#devices.release((id) => !this.core.runtimeOf(id) && !this.tasks.isRunning(id));
     await this.#contents.restore();
     this.#parentLink.open();
   }
@@ -310,6 +286,7 @@ export class AgentDriver {
         position: meter.position?.(),
       });
       if (Math.abs(clock.nowMs() - this.#diskMeasuredMs) >= MEASURE_DISK_MS) this.#measureDisk();
+      this.#devices.refresh();
       this.#handle({ type: 'timePassed' });
     });
   }

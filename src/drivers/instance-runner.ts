@@ -3,6 +3,7 @@
  * resolves with the outcome, which is the agent's next input. A failure is an outcome too (E7 in
  * core/agent/agent.ts).
  */
+
 import type { AgentEffect, AgentInput } from '../core/agent/contract.ts';
 import { CodedError, type ErrorCode } from '../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../core/model/messages.ts';
@@ -18,6 +19,7 @@ import type { ArtifactLoader } from './artifact-loader.ts';
 import type { CompleteAssignment, CompletedAssignment } from './complete-assignment.ts';
 import type { InstanceNetworks } from './instance-networks.ts';
 import { logDefect } from './log-defect.ts';
+import type { NodeDevices } from './node-devices.ts';
 import type { NodeRuntimes } from './node-runtimes.ts';
 import type { ObjectSockets } from './object-sockets.ts';
 import type { OutputReader } from './output-reader.ts';
@@ -42,11 +44,14 @@ export interface InstanceRunnerComponents {
   readonly artifacts: Pick<ArtifactLoader, 'place'>;
   readonly objects: Pick<ObjectSockets, 'prepare' | 'remove'>;
   readonly volumes: Pick<VolumeFolders, 'place'>;
+  readonly devices: Pick<NodeDevices, 'claim' | 'release'>;
+  readonly isParentConnected: () => boolean;
 }
 
 /** A start that fails with one of these may succeed on another node. */
 export const NODE_UNABLE: readonly ErrorCode[] = [
   'command_not_found',
+  'device_missing',
   'node_unsuitable',
   'runtime_missing',
 ];
@@ -66,7 +71,7 @@ export class InstanceRunner {
     { assignment, endpoints }: Effect<'startInstance'>,
     onProgress: (input: AgentInput) => void,
   ): Promise<AgentInput> {
-    const { artifacts, clock, logger, starts } = this.#components;
+    const { artifacts, clock, isParentConnected, logger, starts } = this.#components;
     const { id } = assignment;
     const startedMs = clock.nowMs();
     try {
@@ -84,7 +89,10 @@ export class InstanceRunner {
       if (error instanceof CodedError)
         logger.warn({ instance: id, code, problem: reason }, 'did not start');
       else logDefect(logger, error, `start of ${id}`);
-      return { type: 'instanceStartFailed', id, reason, isNodeUnable: NODE_UNABLE.includes(code) };
+      // Without a parent, no other node can take over. So this one waits for the device.
+      const isNodeUnable =
+        code === 'device_missing' ? isParentConnected() : NODE_UNABLE.includes(code);
+      return { type: 'instanceStartFailed', id, reason, isNodeUnable };
     } finally {
       starts.finish(id); // before the outcome is handled, which may start it again
     }
@@ -115,11 +123,12 @@ export class InstanceRunner {
 
   async remove(effect: Effect<'removeInstance'>): Promise<AgentInput> {
     const { logger, objects, output, removedOutputs, retries } = this.#components;
-    const { networks, runtimes, secrets, starts } = this.#components;
+    const { devices, networks, runtimes, secrets, starts } = this.#components;
     const { id, runtime } = effect;
     await this.#stop(effect);
     await removedOutputs.keep(id, await output.readToKeep(runtimes.get(runtime), id));
     secrets.removeFiles(id);
+    await devices.release((user) => user === id);
     await retries.untilDone(`removing ${id}`, () => runtimes.get(runtime).remove(id));
     objects.remove(id);
     starts.forget(id);
@@ -142,10 +151,11 @@ export class InstanceRunner {
     const { network, warning } = await this.#components.networks.open(declared, hostPorts);
     const volumes =
       spec.volumes.length > 0 ? await this.#components.volumes.place(declared) : undefined;
+    const devices = await this.#components.devices.claim(declared);
     const completed = this.#components.complete(declared);
     const request = await this.#components.objects.prepare({
       ...completed,
-      ...{ artifacts, hostPorts, network, volumes, address: this.#components.address() },
+      ...{ artifacts, devices, hostPorts, network, volumes, address: this.#components.address() },
     });
     const warnings = warning === undefined ? [] : [warning];
     const onWarning = (text: string) => warnings.push(text);

@@ -36,6 +36,7 @@ function driverOf(runtime: Partial<Runtime>, secretFiles: Partial<typeof noSecre
         },
         fetch: () => Promise.reject(new Error('no object is read in this test')),
       },
+      devices: { claim: async () => undefined, release: async () => {}, variablesOf: () => ({}) },
       free: () => ({ cpuMilli: 1_000, memoryBytes: 2 ** 30, diskBytes: 2 ** 30 }),
       changed: (_, reports) => {
         const report = reports.get(ID);

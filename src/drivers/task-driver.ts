@@ -2,6 +2,7 @@
  * Runs the tasks of a node: gives its core one input at a time, and carries out its effects through
  * runtimes that only tasks use.
  */
+
 import { InputQueue } from '../async/input-queue.ts';
 import { must, unreachable } from '../core/base/assert.ts';
 import { limits } from '../core/base/limits.ts';
@@ -29,6 +30,7 @@ import { closeAll } from './close-all.ts';
 import { assignmentCompleter, type CompleteAssignment } from './complete-assignment.ts';
 import { NODE_UNABLE } from './instance-runner.ts';
 import { logDefect } from './log-defect.ts';
+import type { NodeDevices } from './node-devices.ts';
 import { type ObjectSocketSupport, ObjectSockets } from './object-sockets.ts';
 import { OutputReader } from './output-reader.ts';
 import { Retries } from './retries.ts';
@@ -40,6 +42,7 @@ export interface TaskHost {
   /** For the templates of tasks. */
   readonly node: PlaceValues;
   readonly artifacts: Pick<ArtifactLoader, 'place' | 'keep' | 'fetch'>;
+  readonly devices: Pick<NodeDevices, 'claim' | 'release' | 'variablesOf'>;
   /** What services leave free. */
   free(): ResourceVector;
   changed(room: ResourceVector, reports: ReadonlyMap<string, TaskReport>): void;
@@ -108,7 +111,9 @@ export class TaskDriver {
     this.#runtimes = new Map(runtimes.map((runtime) => [runtime.name, runtime]));
     this.#core = new NodeTasks({ free: () => host.free(), outputsKept: limits.taskOutputs });
     this.#secrets = new SecretOpener(secrets);
-    this.#complete = assignmentCompleter(host.node, this.#secrets);
+    this.#complete = assignmentCompleter(host.node, this.#secrets, (id) =>
+      host.devices.variablesOf(id),
+    );
     this.#objects = new ObjectSockets(components.objects, host.artifacts);
     this.#retries = new Retries({ clock, logger });
     this.#output = new OutputReader(clock, (id) => {
@@ -151,6 +156,10 @@ export class TaskDriver {
 
   has(id: string): boolean {
     return this.#known.has(id);
+  }
+
+  isRunning(id: string): boolean {
+    return this.#active.has(id);
   }
 
   /** Of all tasks whose files are there. */
@@ -290,7 +299,14 @@ export class TaskDriver {
     this.#known.set(id, declared);
     try {
       const artifacts = await this.#components.host.artifacts.place(declared);
-      const request = { ...this.#complete(declared), artifacts, hostPorts: {}, address: '' };
+      const devices = await this.#components.host.devices.claim(declared);
+      const request = {
+        ...this.#complete(declared),
+        artifacts,
+        devices,
+        hostPorts: {},
+        address: '',
+      };
       const runtime = this.#runtime(declared.spec.runtime);
       this.#active.set(id, new AbortController());
       const prepared = await this.#objects.prepare(request);
@@ -301,6 +317,7 @@ export class TaskDriver {
       this.#known.delete(id);
       this.#secrets.removeFiles(id);
       this.#objects.remove(id);
+      await this.#components.host.devices.release((user) => user === id);
       const isCoded = error instanceof CodedError;
       if (!isCoded) logDefect(this.#components.logger, error, `start of ${id}`);
       const reason = error instanceof Error ? error.message : String(error);
@@ -334,6 +351,7 @@ export class TaskDriver {
     this.#active.delete(id);
     this.#objects.remove(id);
     this.#take({ type: 'exited', id });
+    await this.#components.host.devices.release((user) => user === id);
     const paths = this.#core.outputsOf(id);
     return { type: 'ended', id, exit: await this.#withFiles(runtime, id, exit, paths) };
   }

@@ -33,6 +33,10 @@ export class TaskLoader {
     return this.#driver?.has(id) ?? false;
   }
 
+  isRunning(id: string): boolean {
+    return this.#driver?.isRunning(id) ?? false;
+  }
+
   /** Of all tasks whose files are there. */
   get assignments(): Iterable<ArtifactUser> {
     return this.#driver?.assignments ?? [];

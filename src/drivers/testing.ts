@@ -1,4 +1,6 @@
 /** A runtime and a node for tests of the drivers. Tests replace the parts that they are about. */
+
+import { noDevices } from '../adapters/memory/devices.ts';
 import { MemoryLatencyProbe } from '../adapters/memory/latency-probe.ts';
 import { MemoryNodeFiles } from '../adapters/memory/node-files.ts';
 import { noObjects } from '../adapters/memory/objects.ts';
@@ -11,7 +13,8 @@ import { ok } from '../core/base/result.ts';
 import type { Assignment } from '../core/model/messages.ts';
 import { silentLogger } from '../ports/logger.ts';
 import type { Runtime } from '../ports/runtime.ts';
-import { AgentDriver, type AgentDriverComponents } from './agent-driver.ts';
+import { AgentDriver } from './agent-driver.ts';
+import type { AgentDriverComponents } from './agent-driver-components.ts';
 
 const nothing = (): undefined => undefined;
 
@@ -74,6 +77,7 @@ export function testDriver(
       secrets: noSecrets,
       objects: noObjects,
       volumes: noVolumeFolders,
+      devices: noDevices,
       httpProbe: { get: async () => ok(200) },
       parent: {
         uplink: { open: nothing, send: nothing, reopen: nothing, close: async () => undefined },

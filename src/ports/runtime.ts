@@ -40,10 +40,12 @@
  *  R17. `measure` counts all processes of the instance, also those of its commands.
  *  R18. `archives` reads and writes only files that the user of the instance may read and write.
  */
+
 import type { TerminalSize, TerminalSpec } from '../core/model/debug.ts';
 import type { Assignment, Endpoint } from '../core/model/messages.ts';
 import type { SecretContents } from '../core/model/secrets.ts';
 import type { PortSpec, RuntimeName } from '../core/model/service.ts';
+import type { ClaimedDevices } from './devices.ts';
 import type { Client } from './network-rules.ts';
 import type { FileOwner, WrittenSecrets } from './secret-files.ts';
 import type { PlacedVolume } from './volume-folders.ts';
@@ -83,6 +85,8 @@ export interface StartRequest {
   readonly artifacts?: readonly PlacedArtifact[] | undefined;
   /** Folders that outlive the instance. undefined: it has none. */
   readonly volumes?: readonly PlacedVolume[] | undefined;
+  /** The adapter lets the user of the instance open them. undefined: it has none. */
+  readonly devices?: ClaimedDevices | undefined;
   /** undefined: it has none. */
   readonly secrets?: InstanceSecrets | undefined;
   /** The socket for its objects. undefined: none, or a container has it among its artifacts. */

@@ -1,4 +1,5 @@
 /** Starts the agent of this machine, with its runtimes, its capacity and its link to the parent. */
+
 import { existsSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
@@ -21,6 +22,7 @@ import { createVmRuntime } from '../adapters/native/vm/vm-runtime.ts';
 import { FileVolumeFolders } from '../adapters/native/volume-folders.ts';
 import { Nftables } from '../adapters/nftables/nftables.ts';
 import type { LoadFile } from '../adapters/os-meter/load-file.ts';
+import { OsDevices } from '../adapters/os-meter/os-devices.ts';
 import { OsMeter } from '../adapters/os-meter/os-meter.ts';
 import type { PositionFile } from '../adapters/os-meter/position-file.ts';
 import { ChildHttp } from '../adapters/streams/child-http.ts';
@@ -212,6 +214,7 @@ async function createDriver(
       openArtifacts,
       objects: objectSupport({ clock, logger, request }, machine),
       volumes: new FileVolumeFolders(join(directory, 'volumes')),
+      devices: new OsDevices(profile.devices ?? []),
       tasks: taskSupport({ clock, images, logger, request }, settings),
       contents: {
         store: new FileStore(join(directory, 'documents')),

@@ -80,6 +80,8 @@ const profileSchema = z.object({
   loadFrom: z.optional(z.string()),
   /** Limits in percent that differ from the default. */
   overload: z.optional(z.partialRecord(z.enum(MEASURED_RESOURCES), z.number())),
+  /** Devices that the operator has named. */
+  devices: z.optional(z.array(z.object({ kind: z.string(), path: z.string() }))),
   cpu: z.optional(z.number()),
   memory: z.optional(z.number()),
   /** Whether a service may run with the rights of tendril. */

@@ -1,4 +1,5 @@
 /** The flags of `tendril up`, and how they become options. */
+
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { LOG_LEVELS } from '../adapters/log-lines/logger.ts';
@@ -6,6 +7,7 @@ import { OVERLOAD_LIMITS, type OverloadLimits } from '../core/agent/machine-use.
 import { parseDurationMs } from '../core/base/duration.ts';
 import { parsePosition } from '../core/base/position.ts';
 import { parseBytes, parseCores } from '../core/base/quantity.ts';
+import { DEVICE_KIND_HINT, DEVICE_KIND_PATTERN } from '../core/model/devices.ts';
 import { CodedError } from '../core/model/errors.ts';
 import {
   LEADERSHIP_MODES,
@@ -49,6 +51,7 @@ export interface UpFlags extends LogFlags, DnsFlags {
   readonly load?: string;
   readonly loadFrom?: string;
   readonly overload?: string;
+  readonly device?: string[];
   readonly cpu?: string;
   readonly memory?: string;
   readonly isolation?: string;
@@ -164,6 +167,10 @@ function addMachineFlags(command: Command): void {
     .option('--cpu <CORES>', 'cores for services (default: all)')
     .option('--memory <SIZE>', 'memory for services, for example 4Gi (default: all)')
     .option(
+      '--device <NAME=PATH...>',
+      'devices for services, besides the detected ones (see docs/devices.md)',
+    )
+    .option(
       '--isolation <MODE>',
       'required, or optional: services may run as the user of tendril (default: required; see docs/security.md)',
     );
@@ -216,6 +223,7 @@ export function parseFlags(
     load: ifGiven(flags.load, parseLoad),
     loadFrom: ifGiven(flags.loadFrom, (file) => resolve(file)),
     overload: ifGiven(flags.overload, parseOverload),
+    devices: flags.device?.map(parseDevice),
     cpu: ifGiven(flags.cpu, (text) => amount(parseCores, text, '--cpu')),
     memory: ifGiven(flags.memory, (text) => amount(parseBytes, text, '--memory')),
     isolation: ifGiven(flags.isolation, (text) =>
@@ -312,6 +320,15 @@ function parseLabels(pairs: readonly string[]): Record<string, string> {
     labels[pair.slice(0, separator)] = pair.slice(separator + 1);
   }
   return labels;
+}
+
+function parseDevice(text: string): { kind: string; path: string } {
+  const [, kind = '', path = ''] = /^([^=]*)=(\/.+)$/.exec(text) ?? [];
+  if (DEVICE_KIND_PATTERN.test(kind)) return { kind, path };
+  throw new CodedError(
+    'invalid_request',
+    `--device ${text}: expected NAME=PATH such as gps=/dev/ttyACM0; a name has ${DEVICE_KIND_HINT}`,
+  );
 }
 
 function readPosition(text: string): Position {

@@ -57,6 +57,7 @@ export interface UpOptions {
   readonly load?: Profile['load'];
   readonly loadFrom?: string | undefined;
   readonly overload?: Profile['overload'];
+  readonly devices?: Profile['devices'];
   readonly cpu?: number | undefined;
   readonly memory?: number | undefined;
   readonly isolation?: IsolationMode | undefined;
@@ -187,6 +188,7 @@ function mergeSettings(
     ...optional('load', options.load ?? stored?.load),
     ...optional('loadFrom', options.loadFrom ?? stored?.loadFrom),
     ...optional('overload', options.overload ?? stored?.overload),
+    ...optional('devices', options.devices ?? stored?.devices),
     ...optional('cpu', options.cpu ?? stored?.cpu),
     ...optional('memory', options.memory ?? stored?.memory),
     ...optional('isolation', options.isolation ?? stored?.isolation),

@@ -3,6 +3,7 @@
  * run the real drivers. The instances on a node outlive its process.
  */
 
+import { noDevices } from '../adapters/memory/devices.ts';
 import { MemoryLatencyProbe } from '../adapters/memory/latency-probe.ts';
 import { MemoryLog } from '../adapters/memory/log.ts';
 import { noObjects } from '../adapters/memory/objects.ts';
@@ -137,6 +138,7 @@ export function newAgent(
       secrets: noSecrets,
       objects: noObjects,
       volumes: noVolumeFolders,
+      devices: noDevices,
       httpProbe: new SimulatedHttpProbe(host),
       parent,
       tasks: {

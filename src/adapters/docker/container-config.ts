@@ -2,6 +2,7 @@
  * The container of an instance: its name, labels, limits and ports, in the form of POST
  * /containers/create.
  */
+
 import { createHash } from 'node:crypto';
 import * as z from 'zod/mini';
 import { must } from '../../core/base/assert.ts';
@@ -12,6 +13,7 @@ import { type ImageLogin, isForProgram } from '../../core/model/secrets.ts';
 import type { PortSpec, ServiceSpec } from '../../core/model/service.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
 import type { SecretFolder } from '../../ports/secret-files.ts';
+import { devicesOf } from './container-devices.ts';
 import type { EngineInfo } from './engine-api.ts';
 
 export const NODE_LABEL = 'tendril.node';
@@ -94,6 +96,7 @@ export function containerConfig(
       PortBindings: bindings(forwarded, engine),
       ...(hosts.length === 0 ? {} : { ExtraHosts: hosts.map((entry) => entry.join(':')) }),
       Mounts: mountsOf(request, spec, secretFolders),
+      ...devicesOf(spec.devices, request.devices?.list),
       ...hostAccessOf(spec),
       // The engine refuses limits that the kernel does not support.
       // MemorySwap includes swap: without it, an instance could use as much again there.
@@ -170,16 +173,10 @@ function mountsOf(
 }
 
 /** Empty for a spec without these fields, whose fingerprint must not change. */
-function hostAccessOf({ capabilities, devices, hostNetwork, tmpfs }: ContainerSpec): object {
-  const Devices = devices?.map(({ readOnly, source, target = source }) => ({
-    PathOnHost: source,
-    PathInContainer: target,
-    CgroupPermissions: readOnly ? 'r' : 'rw',
-  }));
+function hostAccessOf({ capabilities, hostNetwork, tmpfs }: ContainerSpec): object {
   // Without a mode, a folder keeps that of the image. Old versions of runc keep it anyway.
   const folders = tmpfs?.map(({ path, size }) => [path, `mode=1777${size ? `,size=${size}` : ''}`]);
   return {
-    ...(Devices && { Devices }),
     ...(folders && { Tmpfs: Object.fromEntries(folders) }),
     ...(capabilities && { CapAdd: capabilities.add, CapDrop: capabilities.drop }),
     ...(hostNetwork && { NetworkMode: 'host' }),

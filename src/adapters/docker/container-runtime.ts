@@ -15,6 +15,7 @@
  * D3 and D4, on exits, are in container-instances.ts. D5 to D7, on images, are in image-cleaner.ts,
  * image-transfers.ts and container-creator.ts.
  */
+
 import { isIPv4 } from 'node:net';
 import { assert } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -45,6 +46,7 @@ import {
   noteOf,
 } from './container-config.ts';
 import { ContainerCreator } from './container-creator.ts';
+import { DEVICE_GROUP } from './container-devices.ts';
 import { runs, startRefusal } from './container-exit.ts';
 import { ContainerFiles } from './container-files.ts';
 import { type ContainerInstance, ContainerInstances } from './container-instances.ts';
@@ -180,6 +182,7 @@ export class ContainerRuntime implements Runtime {
       const known = this.#instances.get(id);
       if (known?.phase === 'running') return known.endpoints;
       const folders = request.secrets?.writeFiles(null).folders;
+      request.devices?.allow(DEVICE_GROUP);
       const info = await this.#engineInfo();
       const config = containerConfig(this.#node, request, spec, info, folders);
       const create = () => this.#creator.create(id, containerName(this.#node, id), config, signal);

@@ -52,6 +52,7 @@ export class InstanceStarter {
     const { id, folders } = instance;
     instance.note = note;
     const runAs = await this.#prepareFolders(instance, request);
+    if (runAs.user) request.devices?.allow(runAs.user.gid);
     await instance.log.beginRun();
     const exitFile = note === undefined ? undefined : createExitFile(folders, runAs);
     await request.network?.admit({ uid: runAs.user?.uid ?? process.getuid?.() ?? 0 });

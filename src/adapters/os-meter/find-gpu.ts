@@ -1,7 +1,8 @@
 /** Finds out from /proc and /sys whose GPU the machine has. Programs that know more are slow. */
-import { readdirSync, readFileSync } from 'node:fs';
+
 import { join } from 'node:path';
 import type { GpuVendor } from '../../ports/meter.ts';
+import { namesIn, textOf } from './system-files.ts';
 
 /** By PCI vendor. If a machine has several, the first one counts. */
 const VENDORS: readonly (readonly [id: string, vendor: GpuVendor])[] = [
@@ -19,22 +20,6 @@ export function findGpu(root = '/'): GpuVendor | null {
   const drm = at('sys/class/drm');
   const found = namesIn(drm)
     .filter((name) => name.startsWith('renderD'))
-    .map((name) => textOf(join(drm, name, 'device/vendor')).trim());
+    .map((name) => textOf(join(drm, name, 'device/vendor')));
   return VENDORS.find(([id]) => found.includes(id))?.[1] ?? null;
-}
-
-function namesIn(folder: string): readonly string[] {
-  try {
-    return readdirSync(folder);
-  } catch {
-    return [];
-  }
-}
-
-function textOf(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch {
-    return '';
-  }
 }

@@ -178,6 +178,12 @@ export class Agent {
         for (const recovered of input.found)
           if (!this.#instances.has(recovered.id)) lifecycle.removeStray(recovered);
         return;
+      case 'devicesChanged':
+        this.#resources.devicesChanged(input.devices);
+        return;
+      case 'deviceLost':
+        lifecycle.deviceLost(input.id, input.reason);
+        return;
       case 'usageMeasured':
         this.#usage.measured(input, nowMs);
         return;

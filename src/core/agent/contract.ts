@@ -2,7 +2,9 @@
  * What the agent exchanges with its driver: inputs report what has happened, effects say what the
  * driver shall do. The driver carries out the effects of one input in their order.
  */
+
 import type { Result } from '../base/result.ts';
+import type { DeviceReport } from '../model/devices.ts';
 import type { CheckKind } from '../model/health.ts';
 import type { Assignment, DesiredMessage, Endpoint, UpMessage } from '../model/messages.ts';
 import type { ContentsReport } from '../model/node-contents.ts';
@@ -104,6 +106,10 @@ export type AgentInput =
     }
   /** `freeBytes`: 0 while writes fail because the disk is full. */
   | { readonly type: 'diskMeasured'; readonly freeBytes: number }
+  /** All devices of the node, with their users. */
+  | { readonly type: 'devicesChanged'; readonly devices: readonly DeviceReport[] }
+  /** A device of the instance has disappeared. */
+  | { readonly type: 'deviceLost'; readonly id: string; readonly reason: string }
   /** A runtime that was missing at the start is available now. */
   | {
       readonly type: 'runtimeAppeared';

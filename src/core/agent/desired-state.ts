@@ -47,7 +47,7 @@ export class DesiredState {
     this.#epoch = saved.epoch;
     this.#version = saved.version;
     // They were accepted before the restart, except perhaps the latest. Check capacity only: a
-    // runtime may start late.
+    // runtime or a device may appear late.
     for (const assignment of saved.assignments)
       if (!this.#instances.has(assignment.id))
         this.#add(assignment, this.#resources.lackOfCapacityFor(assignment), nowMs);

@@ -30,6 +30,8 @@ export class InstanceOnNode {
   health: InstanceHealth | null = null;
   /** Of a self-organising service, while it runs. */
   users: InstanceUsers | null = null;
+  /** Set if a device has disappeared since its last start began: the reason for its restart. */
+  lostDevice: string | null = null;
   /** Why it was restarted. */
   restartReason = '';
   /** What this node cannot do for it. */

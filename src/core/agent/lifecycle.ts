@@ -59,6 +59,11 @@ export class InstanceLifecycle {
       if (instance.isProcessRunning) this.#stop(instance);
       return;
     }
+    if (instance.lostDevice !== null && instance.isProcessRunning) {
+      this.#failed(instance, null, instance.lostDevice, nowMs);
+      this.#stop(instance);
+      return;
+    }
     applyChangesInPlace(instance, this.#emit);
     this.#health.checkWhenDue(instance, nowMs);
     const isStartDue =
@@ -155,6 +160,11 @@ export class InstanceLifecycle {
       this.#failed(instance, exitCode, reason, nowMs);
   }
 
+  deviceLost(id: string, reason: string): void {
+    const instance = this.#instances.get(id);
+    if (instance) instance.lostDevice = reason;
+  }
+
   filesChanged(id: string): void {
     const instance = this.#instances.get(id);
     if (instance) instance.isChangingFiles = false;
@@ -192,6 +202,7 @@ export class InstanceLifecycle {
     instance.isBusy = true;
     instance.runtimeAssignment = assignment;
     instance.areFilesWritten = true;
+    instance.lostDevice = null;
     this.#crashedStarts.startBegins(instance, nowMs);
     if (isRestart) instance.restartReason = `${report.reason}, restarted`;
     instance.setState('STARTING', nowMs, {

@@ -3,9 +3,12 @@
  *
  * Holds E5: an assignment that needs more than is free is refused.
  */
+
+import { countDevices, findScarceKind } from '../capacity/device-counts.ts';
 import { distanceKm } from '../capacity/geo.ts';
 import { summaryOfNode } from '../capacity/summaries.ts';
-import { add, fits, requirementOf, subtract, ZERO } from '../capacity/vectors.ts';
+import { add, fits, requirementOf, subtract, withDevices, ZERO } from '../capacity/vectors.ts';
+import type { DeviceReport } from '../model/devices.ts';
 import type { Assignment } from '../model/messages.ts';
 import type { PortSpec, Position, RuntimeName } from '../model/service.ts';
 import type { ResourceVector, Summary } from '../model/summary.ts';
@@ -35,6 +38,8 @@ export class NodeResources {
   readonly #node: NodeDescription;
   readonly #instances: ReadonlyMap<string, InstanceOnNode>;
   #runtimes: readonly RuntimeName[];
+  #total: ResourceVector;
+  #devices: readonly DeviceReport[] = [];
   #load = 0;
   /** What tasks reserve. No instance gets it. */
   taskRoom: ResourceVector = ZERO;
@@ -49,6 +54,12 @@ export class NodeResources {
     this.#instances = instances;
     this.#runtimes = node.runtimes;
     this.#position = node.position;
+    this.#total = node.total;
+  }
+
+  devicesChanged(devices: readonly DeviceReport[]): void {
+    this.#devices = devices;
+    this.#total = withDevices(this.#total, countDevices(devices));
   }
 
   addRuntime(runtime: RuntimeName): void {
@@ -88,12 +99,14 @@ export class NodeResources {
   lackFor(assignment: Assignment): string | null {
     if (!this.#runtimes.includes(assignment.spec.runtime))
       return `the node lacks the runtime ${assignment.spec.runtime}`;
+    const kind = findScarceKind(assignment.spec.resources.devices, this.#free().devices);
+    if (kind !== undefined) return `the node lacks a free device ${kind}`;
     return this.lackOfCapacityFor(assignment);
   }
 
-  /** The same, whether or not its runtime is available. */
+  /** The same, whether or not its runtime and its devices are available. */
   lackOfCapacityFor({ spec }: Assignment): string | null {
-    const need = requirementOf(spec);
+    const need = withDevices(requirementOf(spec), undefined);
     const free = this.#free();
     if (need.cpuMilli > free.cpuMilli)
       return `needs ${need.cpuMilli}m CPU, ${free.cpuMilli}m are free`;
@@ -108,14 +121,15 @@ export class NodeResources {
 
   /** The same object as before while nothing has changed but the load, by a little. */
   summary(): Summary {
-    const { name, architecture, labels, total } = this.#node;
+    const { name, architecture, labels } = this.#node;
     const current = summaryOfNode({
       name,
       architecture,
       runtimes: [...this.#runtimes],
       labels,
       position: this.#position,
-      total,
+      total: this.#total,
+      devices: this.#devices,
       free: this.#free(),
       taskRoom: this.taskRoom,
       load: this.#load,
@@ -152,7 +166,7 @@ export class NodeResources {
     for (const instance of this.#instances.values())
       if (instance.reservesResources)
         reserved = add(reserved, requirementOf(instance.assignment.spec));
-    const free = subtract(this.#node.total, reserved);
+    const free = subtract(this.#total, reserved);
     return { ...free, diskBytes: Math.min(free.diskBytes, this.#freeDiskBytes) };
   }
 }

@@ -3,12 +3,14 @@
  * protects; docs/limits.md is generated from them. At a limit Tendril refuses with a clear error,
  * and loses nothing that it has accepted.
  */
+
 import { alertLimits } from './alert-limits.ts';
 import { artifactLimits } from './artifact-limits.ts';
 import { configLimits } from './config-limits.ts';
 import { connectionLimits } from './connection-limits.ts';
 import { containerLimits } from './container-limits.ts';
 import { debugLimits } from './debug-limits.ts';
+import { deviceLimits } from './device-limits.ts';
 import { etcdLimits } from './etcd-limits.ts';
 import { formationLimits } from './formation-limits.ts';
 import { gossipLimits } from './gossip-limits.ts';
@@ -318,6 +320,7 @@ export const limits = {
   documentBytes: 64 * 1024 * 1024,
   ...containerLimits,
   ...vmLimits,
+  ...deviceLimits,
   /**
    * A certificate, key or certificate request as text. Protects the memory of the receiver. It is
    * ten times the usual size, so many names fit.

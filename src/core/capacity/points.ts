@@ -5,20 +5,26 @@
  * Invariants:
  *  H1. The sum of all counts is the number of nodes.
  *  H2. A point never promises more than each of its nodes has.
- *  H3. For each resource, the node with the most of it keeps its exact point. So does a node that
+ *  H3. The nodes with the most CPU, memory and disk keep their exact points. So does a node that
  *      has at least as much of every resource as all others.
  *  H4. A requirement that fits any node fits a point that no other point dominates. If there are at
  *      most `limit / 2` of these, all are kept exactly, so rounding hides no fit.
  */
+
 import { type FreePoint, type ResourceVector, SUMMARY_MAX } from '../model/summary.ts';
-import { dominates, largestOf, ZERO } from './vectors.ts';
+import { sharesOf } from './device-counts.ts';
+import { dominates, largestOf, withDevices, ZERO } from './vectors.ts';
+
+/** Beyond it, rounding leaves nothing. */
+const COARSEST = 7;
 
 /** Merges equal points. The order of the result has no meaning. */
 export function mergePoints(lists: Iterable<readonly FreePoint[]>): FreePoint[] {
   const merged = new Map<string, { free: ResourceVector; count: number }>();
   for (const list of lists)
     for (const { free, count } of list) {
-      const key = `${free.cpuMilli}/${free.memoryBytes}/${free.diskBytes}`;
+      const devices = free.devices ? JSON.stringify(free.devices) : '';
+      const key = `${free.cpuMilli}/${free.memoryBytes}/${free.diskBytes}${devices}`;
       const equal = merged.get(key);
       if (equal) equal.count = Math.min(equal.count + count, SUMMARY_MAX.nodes);
       else merged.set(key, { free, count });
@@ -47,7 +53,8 @@ function biggestFirst(points: readonly FreePoint[]): FreePoint[] {
   const sizeOf = ({ free }: FreePoint): number =>
     free.cpuMilli / (most.cpuMilli || 1) +
     free.memoryBytes / (most.memoryBytes || 1) +
-    free.diskBytes / (most.diskBytes || 1);
+    free.diskBytes / (most.diskBytes || 1) +
+    (free.devices ? sharesOf(free.devices, most.devices).reduce((a, b) => a + b, 0) : 0);
   return points
     .map((point) => ({ point, size: sizeOf(point) }))
     .sort((a, b) => b.size - a.size || lexicographic(b.point.free, a.point.free))
@@ -79,19 +86,21 @@ function keptExactly(sorted: readonly FreePoint[], limit: number): Set<FreePoint
   return kept;
 }
 
+/** Devices are few, so they stay exact as long as any other amount is left. */
 function roundDown(free: ResourceVector, coarseness: number): ResourceVector {
-  return {
+  const rounded = {
     cpuMilli: roundAmountDown(free.cpuMilli, coarseness),
     memoryBytes: roundAmountDown(free.memoryBytes, coarseness),
     diskBytes: roundAmountDown(free.diskBytes, coarseness),
   };
+  return withDevices(rounded, coarseness > COARSEST ? undefined : free.devices);
 }
 
 /**
  * Keeps 4, 3, 2 or 1 significant bits, then only powers of 4, 16, 256 or 65,536, then returns 0.
  */
 function roundAmountDown(amount: number, coarseness: number): number {
-  if (amount < 1 || coarseness > 7) return 0;
+  if (amount < 1 || coarseness > COARSEST) return 0;
   let exponent = Math.floor(Math.log2(amount));
   if (2 ** exponent > amount) exponent -= 1;
   if (coarseness <= 3) {

@@ -10,13 +10,16 @@
  * Callers merge only children that accept new instances: a cordoned or disconnected node has no
  * free resources to promise.
  */
+
 import { limits } from '../base/limits.ts';
+import type { DeviceReport } from '../model/devices.ts';
 import type { Position } from '../model/service.ts';
 import { type ResourceVector, SUMMARY_MAX, type Summary } from '../model/summary.ts';
 import { canonicalArchitecture } from './architecture.ts';
+import { limitCounts } from './device-counts.ts';
 import { compareText, gather } from './groups.ts';
 import { limitPoints, mergePoints } from './points.ts';
-import { add, fits, ZERO } from './vectors.ts';
+import { add, fits, withDevices, ZERO } from './vectors.ts';
 
 /** The resources and properties of a node. */
 export interface NodeCapacity {
@@ -35,6 +38,7 @@ export interface NodeCapacity {
   readonly labels: Readonly<Record<string, string>>;
   readonly position?: Position | undefined;
   readonly isDiskFull?: boolean;
+  readonly devices?: readonly DeviceReport[];
 }
 
 export function summaryOfNode(node: NodeCapacity): Summary {
@@ -56,6 +60,7 @@ export function summaryOfNode(node: NodeCapacity): Summary {
         points: [{ free: node.isDiskFull ? ZERO : node.free, count: 1 }],
       },
     ],
+    ...(node.devices?.length ? { devices: [...node.devices] } : {}),
     nodeNames: [node.name],
     namesComplete: true,
     ...(node.isDiskFull ? { isDiskFull: true } : {}),
@@ -92,6 +97,7 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
     load: nodes > 0 ? Math.min(load / nodes, SUMMARY_MAX.load) : 0,
     groups: groups.map((group) => ({
       ...group,
+      largest: limited(group.largest),
       points: limitPoints(mergePoints([group.points]), limits.summaryPoints),
     })),
     // The first names in alphabetical order, so that the nesting does not matter.
@@ -103,11 +109,12 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
   };
 }
 
-function limited({ cpuMilli, memoryBytes, diskBytes }: ResourceVector): ResourceVector {
-  const { amount } = SUMMARY_MAX;
-  return {
+function limited({ cpuMilli, memoryBytes, diskBytes, devices }: ResourceVector): ResourceVector {
+  const { amount, nodes } = SUMMARY_MAX;
+  const amounts = {
     cpuMilli: Math.min(cpuMilli, amount),
     memoryBytes: Math.min(memoryBytes, amount),
     diskBytes: Math.min(diskBytes, amount),
   };
+  return devices ? withDevices(amounts, limitCounts(devices, nodes)) : amounts;
 }

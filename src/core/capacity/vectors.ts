@@ -1,44 +1,73 @@
-/** Arithmetic with resource vectors: thousandths of a core, bytes of memory, bytes of disk. */
+/**
+ * Arithmetic with resource vectors: thousandths of a core, bytes of memory, bytes of disk, and
+ * devices. Most vectors have no devices, and must not pay for them.
+ */
+import type { DeviceCounts } from '../model/devices.ts';
 import { DEFAULT_MEMORY_BYTES, type ServiceSpec } from '../model/service.ts';
 import type { ResourceVector } from '../model/summary.ts';
+import { combineCounts, findScarceKind, sharesOf } from './device-counts.ts';
 
 export const ZERO: ResourceVector = { cpuMilli: 0, memoryBytes: 0, diskBytes: 0 };
 
 /** The resources that one instance reserves. Rounded up, so that a node is never overbooked. */
 export function requirementOf(spec: Pick<ServiceSpec, 'resources'>): ResourceVector {
-  const { cpu, memory = DEFAULT_MEMORY_BYTES, disk } = spec.resources;
+  const { cpu, memory = DEFAULT_MEMORY_BYTES, disk, devices } = spec.resources;
   // 0.07 * 1000 is 70.00000000000001. The subtraction keeps such an error from being rounded up.
-  return {
+  const need = {
     cpuMilli: Math.max(0, Math.ceil(cpu * 1000 - 1e-6)),
     memoryBytes: Math.ceil(memory),
     diskBytes: Math.ceil(disk),
   };
+  return devices ? withDevices(need, combineCounts(devices, undefined, Math.max)) : need;
+}
+
+/** The same amounts with these devices instead of its own. */
+export function withDevices(
+  { cpuMilli, memoryBytes, diskBytes }: ResourceVector,
+  devices: DeviceCounts | undefined,
+): ResourceVector {
+  return devices
+    ? { cpuMilli, memoryBytes, diskBytes, devices }
+    : { cpuMilli, memoryBytes, diskBytes };
 }
 
 export function add(a: ResourceVector, b: ResourceVector): ResourceVector {
-  return {
+  const sum = {
     cpuMilli: a.cpuMilli + b.cpuMilli,
     memoryBytes: a.memoryBytes + b.memoryBytes,
     diskBytes: a.diskBytes + b.diskBytes,
   };
+  if (!a.devices && !b.devices) return sum;
+  return withDevices(
+    sum,
+    combineCounts(a.devices, b.devices, (x, y) => x + y),
+  );
 }
 
 /** `a - b`, but at least zero for each resource. */
 export function subtract(a: ResourceVector, b: ResourceVector): ResourceVector {
-  return {
+  const left = {
     cpuMilli: Math.max(0, a.cpuMilli - b.cpuMilli),
     memoryBytes: Math.max(0, a.memoryBytes - b.memoryBytes),
     diskBytes: Math.max(0, a.diskBytes - b.diskBytes),
   };
+  if (!a.devices) return left;
+  if (!b.devices) return withDevices(left, a.devices);
+  return withDevices(
+    left,
+    combineCounts(a.devices, b.devices, (x, y) => x - y),
+  );
 }
 
 /** The larger amount of each resource. */
 export function largestOf(a: ResourceVector, b: ResourceVector): ResourceVector {
-  return {
+  const largest = {
     cpuMilli: Math.max(a.cpuMilli, b.cpuMilli),
     memoryBytes: Math.max(a.memoryBytes, b.memoryBytes),
     diskBytes: Math.max(a.diskBytes, b.diskBytes),
   };
+  if (!a.devices && !b.devices) return largest;
+  return withDevices(largest, combineCounts(a.devices, b.devices, Math.max));
 }
 
 /** Whether `need` fits into `free`. */
@@ -46,7 +75,8 @@ export function fits(need: ResourceVector, free: ResourceVector): boolean {
   return (
     need.cpuMilli <= free.cpuMilli &&
     need.memoryBytes <= free.memoryBytes &&
-    need.diskBytes <= free.diskBytes
+    need.diskBytes <= free.diskBytes &&
+    (!need.devices || findScarceKind(need.devices, free.devices) === undefined)
   );
 }
 
@@ -59,6 +89,7 @@ export function loadOf(need: ResourceVector, all: ResourceVector): number {
     ratio(need.cpuMilli, all.cpuMilli),
     ratio(need.memoryBytes, all.memoryBytes),
     ratio(need.diskBytes, all.diskBytes),
+    need.devices ? Math.max(...sharesOf(need.devices, all.devices)) : 0,
   );
 }
 

@@ -304,6 +304,11 @@ const table = {
     message: 'The node is unsuitable',
     hint: 'Change the spec or the node, or place the service on another node.',
   },
+  device_missing: {
+    status: 422,
+    message: 'The node lacks a free device',
+    hint: 'Plug the device in. `tendril describe node NAME` shows the devices and their users.',
+  },
   runtime_missing: {
     status: 422,
     message: 'The node does not have this runtime',

@@ -102,7 +102,7 @@ export function featuresFor(spec: ServiceSpec): readonly Feature[] {
   const isNew = isClosed || isOfTasks || startsDifferently(spec);
   if (blobs || isNew) features.push('tasks');
   if (hasNewContainerFields(spec) || blobs?.some(isImageArchive)) features.push('operations');
-  if (hasNewRuntime(spec)) features.push('runtimes');
+  if (needsRuntimesFeature(spec)) features.push('runtimes');
   return features;
 }
 
@@ -126,9 +126,10 @@ function hasNewContainerFields(spec: unknown): boolean {
 const FIRST_RUNTIMES: readonly unknown[] = ['process', 'python', 'container'];
 
 /** `spec`: of a service or of any other resource, such as a task. */
-function hasNewRuntime(spec: unknown): boolean {
+function needsRuntimesFeature(spec: unknown): boolean {
   if (typeof spec !== 'object' || spec === null || !('runtime' in spec)) return false;
-  return !FIRST_RUNTIMES.includes(spec.runtime);
+  const { resources } = spec as Partial<ServiceSpec>;
+  return !FIRST_RUNTIMES.includes(spec.runtime) || resources?.devices !== undefined;
 }
 
 const FEATURE_OF_KIND: Readonly<Record<string, Feature>> = {
@@ -157,7 +158,7 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
   switch (request.type) {
     case 'applyResource': {
       const feature = FEATURE_OF_KIND[request.kind] ?? 'configs';
-      if (hasNewRuntime(request.spec)) return [feature, 'runtimes'];
+      if (needsRuntimesFeature(request.spec)) return [feature, 'runtimes'];
       if (hasNewContainerFields(request.spec)) return [feature, 'operations'];
       return isForNodes(request.spec) ? [feature, FEATURE_OF_NODE_CONTENTS] : [feature];
     }
@@ -170,7 +171,8 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
     case 'wakeService':
       return ['users'];
     case 'submitRuns': {
-      if (request.works.some(({ program }) => hasNewRuntime(program))) return ['tasks', 'runtimes'];
+      if (request.works.some(({ program }) => needsRuntimesFeature(program)))
+        return ['tasks', 'runtimes'];
       const isNew = request.works.some(({ program }) => hasNewContainerFields(program));
       return isNew ? ['tasks', 'operations'] : ['tasks'];
     }

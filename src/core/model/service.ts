@@ -3,6 +3,7 @@
  * write amounts such as `64Mi` or `10s`; the parsed form has plain numbers (cores, bytes,
  * milliseconds). Parsing the parsed form again changes nothing.
  */
+
 import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
@@ -10,6 +11,7 @@ import type { InstanceBlob } from './artifact.ts';
 import { forManifests } from './compatibility.ts';
 import { TARGET_CHOICES } from './connections.ts';
 import { checkContainer, hostAccessFields, IMAGE_PULL_POLICIES } from './container.ts';
+import { deviceCountsSchema } from './devices.ts';
 import {
   cpuSchema,
   durationSchema,
@@ -121,6 +123,8 @@ const resourcesSchema = z.strictObject({
    */
   memory: z.optional(memorySchema),
   disk: z._default(memorySchema, 0),
+  /** How many devices of each kind an instance has for itself. */
+  devices: z.optional(deviceCountsSchema(limits.nodeDevices)),
 });
 
 const env = z

@@ -3,8 +3,10 @@
  * cluster is the merge of its children's summaries (core/capacity). It has the same form as that of
  * a node, so placement is the same at every level.
  */
+
 import * as z from 'zod/mini';
 import { limits } from '../base/limits.ts';
+import { deviceCountsSchema, deviceReportSchema } from './devices.ts';
 import { labelsSchema } from './labels.ts';
 import { nameSchema, positionSchema } from './service.ts';
 
@@ -28,6 +30,8 @@ export const resourceVectorSchema = z.strictObject({
   cpuMilli: whole,
   memoryBytes: whole,
   diskBytes: whole,
+  /** By kind. Missing: none. */
+  devices: z.optional(deviceCountsSchema(SUMMARY_MAX.nodes)),
 });
 export type ResourceVector = z.output<typeof resourceVectorSchema>;
 
@@ -72,6 +76,8 @@ export const summarySchema = z.strictObject({
   groups: z.array(groupSchema).check(z.maxLength(limits.summaryGroups)),
   /** Of a node: the round trip to its parent, in milliseconds. Missing: it is not known yet. */
   roundTripMs: z.optional(whole),
+  /** Of a node: its devices, for people to read. Missing: it has none. */
+  devices: z.optional(z.array(deviceReportSchema).check(z.maxLength(limits.nodeDevices))),
   /** The names of the nodes, up to `limits.summaryNodes`. */
   nodeNames: z.array(nameSchema).check(z.maxLength(limits.summaryNodes)),
   /** Whether `nodeNames` contains all nodes. */

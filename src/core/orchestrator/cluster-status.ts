@@ -3,6 +3,7 @@
  * for each of the parent's instances, and the merged summary of the children. A report that has not
  * changed stays the same object, which lets the session find changes quickly.
  */
+
 import { must } from '../base/assert.ts';
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits.ts';
@@ -11,6 +12,7 @@ import type { InstanceState } from '../model/instance-state.ts';
 import { type InstanceReport, NO_ROOM, reportedReason } from '../model/messages.ts';
 import type { ContentsReport } from '../model/node-contents.ts';
 import type { Summary } from '../model/summary.ts';
+import { isLackOfRoom } from '../placement/explain.ts';
 import type { ParentReports } from '../tasks/parent-reports.ts';
 import { type ChildStatus, isSameExceptLoad } from '../uplink/uplink-session.ts';
 import type { ChangeFeed } from './change-feed.ts';
@@ -284,8 +286,7 @@ function upwardReport(
     return { ...blank, state: 'SCHEDULED_CLUSTER', reason: reportedReason(best?.reason ?? '') };
   if (best.state === 'REQUESTED' || best.state === 'REFUSED') {
     const refusals = context.refusals.get(best.instance.id);
-    const lacksRoom =
-      refusals?.some(({ kind }) => kind === 'resources' || kind === 'host_port') ?? false;
+    const lacksRoom = refusals?.some(isLackOfRoom) ?? false;
     const reason = reportedReason(lacksRoom ? `${NO_ROOM}: ${best.reason}` : best.reason);
     // With its volumes here, no other child of the parent can run it.
     const mayRefuse = settled && refusals?.[0]?.kind !== WAITS_FOR_VOLUMES;

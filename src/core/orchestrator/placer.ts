@@ -6,6 +6,7 @@
  *  B2. The same facts lead to the same choice. Ties are settled by a hash of the demand, and not by
  *      what was ranked before.
  */
+
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import { ok, type Result, refused } from '../base/result.ts';
@@ -17,6 +18,7 @@ import { NO_ROOM } from '../model/messages.ts';
 import type { PlacementPolicyName, ServiceSpec } from '../model/service.ts';
 import type { Summary } from '../model/summary.ts';
 import type { RefusalView } from '../model/views.ts';
+import { lacksRoom } from '../placement/explain.ts';
 import { evaluate } from '../placement/filter.ts';
 import { POLICIES } from '../placement/policies.ts';
 import { Ranking } from '../placement/ranking.ts';
@@ -219,8 +221,7 @@ export class Placer {
   /**
    * Whether the successor would fit on the child of `old` if `old` were stopped. A node is only
    * assigned what fits its report. If it has refused the successor, stopping `old` would not help.
-   * A cluster reports why it has refused, but not on which of its nodes `old` runs, so there the
-   * successor must not need more than `old`.
+   * A cluster does not say on which node `old` runs, so there the successor must not need more.
    */
   fitsInPlaceOf(successor: InstanceRecord, old: InstanceRecord): boolean {
     const candidate = old.child === null ? undefined : this.#candidates.get(old.child);
@@ -228,11 +229,12 @@ export class Placer {
     const refusal = this.#observed
       .refusalsOf(successor.id, this.#nowMs)
       .find(({ child }) => child === old.child);
-    if (candidate.kind === 'node' ? refusal : !refusal?.reason.startsWith(NO_ROOM)) return false;
+    if (refusal && (candidate.kind === 'node' || !refusal.reason.startsWith(NO_ROOM))) return false;
     const spec = this.#state.specOf(successor);
     const oldSpec = this.#state.specOf(old);
-    if (candidate.kind === 'cluster') return needsNoMore(spec, oldSpec);
     const { demand } = this.#demands.of(spec);
+    if (candidate.kind === 'cluster')
+      return needsNoMore(spec, oldSpec) && (refusal !== undefined || lacksRoom(demand, candidate));
     const { hostPorts } = this.#demands.of(oldSpec).demand;
     const usedHostPorts = new Set(
       [...(candidate.usedHostPorts ?? [])].filter((port) => !hostPorts.includes(port)),

@@ -58,7 +58,12 @@ function reasonToWait(context: ViewContext, run: TaskRun): string | null {
   const { rules } = context.state.tasks.workOf(run);
   const demand = demandOf(context.state.tasks.workOf(run), waiting);
   if (taskChildren(context, () => 0).some((child) => mayAccept(child, demand))) return null;
-  return `no node is connected that has ${rules.select ? `${rules.select} and ` : ''}the runtime ${demand.runtime}`;
+  const needs = [...(rules.select ? [rules.select] : []), ...devicesOf(demand)];
+  return `no node is connected that has ${[...needs, `the runtime ${demand.runtime}`].join(' and ')}`;
+}
+
+function devicesOf({ need }: TaskDemand): string[] {
+  return Object.entries(need.devices ?? {}).map(([kind, count]) => `${count} device ${kind}`);
 }
 
 /** The nodes and clusters for which a run gets a part. `children`: also those that are silent. */
@@ -114,8 +119,10 @@ function causeToGiveUp(
   if (part.refusals && !children.some((child) => mayAccept(child, demand)))
     return { outcome: 'refused', reason: reasonOf(part.refusals) };
   if (!run.isOfParent) return null;
-  if (!children.some((child) => meetsDemand(child, demand)))
-    return { outcome: 'refused', reason: 'no node has the labels and the runtime that it needs' };
+  if (!children.some((child) => meetsDemand(child, demand))) {
+    const needs = [...devicesOf(demand), 'the labels and the runtime'].join(', ');
+    return { outcome: 'refused', reason: reportedReason(`no node has ${needs} that it needs`) };
+  }
   // Only this cluster can run what is bound to a place in it, or what it has begun.
   const mayReturn = part.attempt === 0 && place === undefined && isParentConnected;
   return mayReturn && nowMs - run.createdAtMs > RETURN_AFTER_MS

@@ -1,7 +1,7 @@
 /** Amounts of resources and distances, as users read them in the reason for a refusal. */
 import type { ResourceVector } from '../model/summary.ts';
 
-type ResourceName = keyof ResourceVector;
+type ResourceName = Exclude<keyof ResourceVector, 'devices'>;
 const RESOURCES: readonly ResourceName[] = ['cpuMilli', 'memoryBytes', 'diskBytes'];
 
 /**
@@ -24,7 +24,32 @@ export function lacking(
   const all = RESOURCES.filter((resource) => need[resource] > 0).map((resource) =>
     amount(resource, need[resource]),
   );
+  for (const [kind, count] of Object.entries(need.devices ?? {})) all.push(`${count} ${kind}`);
   return `no single ${where === 'any matching node' ? 'matching ' : ''}node has ${all.join(' and ')} ${when === 'free' ? 'free' : 'at all'}`;
+}
+
+/**
+ * Says which device is short: `has no free camera`. Null: some node has enough of each kind. `room`:
+ * as for `lacking`. `all`: the resources of the same nodes when they are idle.
+ */
+export function lackingDevice(
+  need: ResourceVector,
+  room: readonly ResourceVector[],
+  all: readonly ResourceVector[],
+  where: 'here' | 'any node' | 'any matching node',
+): string | null {
+  const place = where === 'here' ? '' : ` on ${where}`;
+  for (const [kind, count] of Object.entries(need.devices ?? {})) {
+    const mostIn = (nodes: readonly ResourceVector[]) =>
+      Math.max(0, ...nodes.map(({ devices }) => devices?.[kind] ?? 0));
+    const most = mostIn(room);
+    if (most >= count) continue;
+    const device = `${mostIn(all) > most ? 'free ' : ''}device ${kind}`;
+    return most === 0
+      ? `has no ${device}${place}`
+      : `has only ${most} ${device}${place}, not ${count}`;
+  }
+  return null;
 }
 
 function shortOf(

@@ -32,6 +32,7 @@ export type PlacementRefusalKind =
   | 'location'
   | 'area'
   | 'combination' // each constraint is met by some node, all of them by none
+  | 'devices'
   | 'resources';
 
 /** A constraint on the child as a whole. */

@@ -23,6 +23,7 @@ const REASONS: Readonly<Record<PlacementRefusalKind, RejectionReason>> = {
   location: 'unsuitable',
   area: 'unsuitable',
   combination: 'unsuitable',
+  devices: 'resources',
   resources: 'resources',
 };
 

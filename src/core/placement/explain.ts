@@ -1,8 +1,8 @@
 /** Why a candidate cannot take a demand, in words for the user who waits for it. */
 import { fits } from '../capacity/vectors.ts';
-import type { ResourceVector, SummaryGroup } from '../model/summary.ts';
+import type { SummaryGroup } from '../model/summary.ts';
 import type { RefusalView } from '../model/views.ts';
-import { lacking } from './amounts.ts';
+import { lacking, lackingDevice } from './amounts.ts';
 import { CANDIDATE_CONSTRAINTS, NO, type PlacementRefusalKind } from './constraints.ts';
 import type { Candidate, Demand } from './requirement.ts';
 
@@ -21,6 +21,16 @@ export function explain(demand: Demand, candidate: Candidate): PlacementRefusal 
 /** Why the candidate could not take the demand even with nothing else on it. Null if it might. */
 export function explainPermanently(demand: Demand, candidate: Candidate): PlacementRefusal | null {
   return refusalBy(demand, candidate, 'ever');
+}
+
+/** Whether the end of another instance can lift the refusal. */
+export function isLackOfRoom({ kind }: Pick<RefusalView, 'kind'>): boolean {
+  return kind === 'resources' || kind === 'devices' || kind === 'host_port';
+}
+
+export function lacksRoom(demand: Demand, candidate: Candidate): boolean {
+  const refusal = explain(demand, candidate);
+  return refusal !== null && isLackOfRoom(refusal);
 }
 
 function refusalBy(
@@ -57,20 +67,14 @@ function refusalByGroups(
     when === 'ever' ? [group.largest] : group.points.map(({ free }) => free),
   );
   if (room.some((free) => fits(demand.need, free))) return null;
+  if (childKind === 'node' && summary.isDiskFull && when === 'free')
+    return { kind: 'resources', detail: 'has a full disk' };
   const isAll = matching.length === summary.groups.length;
-  return { kind: 'resources', detail: shortage(demand.need, room, candidate, when, isAll) };
-}
-
-function shortage(
-  need: ResourceVector,
-  room: readonly ResourceVector[],
-  { kind, summary }: Candidate,
-  when: 'free' | 'ever',
-  isAll: boolean,
-): string {
-  if (kind === 'node' && summary.isDiskFull && when === 'free') return 'has a full disk';
-  const where = kind === 'node' ? 'here' : isAll ? 'any node' : 'any matching node';
-  return lacking(need, room, when, where);
+  const where = childKind === 'node' ? 'here' : isAll ? 'any node' : 'any matching node';
+  const idle = matching.map(({ largest }) => largest);
+  const device = lackingDevice(demand.need, room, idle, where);
+  if (device !== null) return { kind: 'devices', detail: device };
+  return { kind: 'resources', detail: lacking(demand.need, room, when, where) };
 }
 
 const PLURALS = new Map([

@@ -4,7 +4,7 @@
  * A cluster does not flap: with the same work, it never grows again after it has shrunk. It shrinks
  * only if the other nodes stay well below the upper limit, even if the largest ones leave.
  */
-import type { ResourceVector, Summary } from '../../model/summary.ts';
+import type { Summary } from '../../model/summary.ts';
 import { LOAD_RESOURCES, type ScalingPolicySpec } from './schema.ts';
 
 /** In percent. */
@@ -30,7 +30,7 @@ const BOUNDS_AFTER_MS = 10_000;
  * leave. They may be the largest ones.
  */
 export function loadOf({ free, groups, load, total }: Summary, fewer = 0): ClusterLoad {
-  const percentOf = (used: number, resource: keyof ResourceVector) => {
+  const percentOf = (used: number, resource: 'cpuMilli' | 'memoryBytes') => {
     const largest = Math.max(0, ...groups.map((group) => group.largest[resource]));
     const left = total[resource] - fewer * largest;
     return left > 0 ? (100 * used) / left : Number.POSITIVE_INFINITY;

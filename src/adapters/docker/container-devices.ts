@@ -1,0 +1,43 @@
+/** The devices of a container, as fields of its `HostConfig`. */
+import type { Device } from '../../ports/devices.ts';
+
+/**
+ * Owns the files of reserved devices, so that a container whose user is not root can open them. No
+ * process outside of containers gets this id (docs/adr/0016-service-users.md).
+ */
+export const DEVICE_GROUP = 60_578;
+
+interface DevicePath {
+  readonly source: string;
+  readonly target?: string | undefined;
+  readonly readOnly: boolean;
+}
+
+/**
+ * `paths`: the field `devices` of the spec. `reserved`: what the node has chosen for
+ * `resources.devices`. Empty without both, so that the fingerprint of such a container stays.
+ */
+export function devicesOf(
+  paths: readonly DevicePath[] | undefined,
+  reserved: readonly Device[] | undefined,
+): object {
+  if (!paths && !reserved) return {};
+  const files = (reserved ?? []).flatMap((device) => device.files);
+  const all: DevicePath[] = [
+    ...(paths ?? []),
+    ...files.map((source) => ({ source, readOnly: false })),
+  ];
+  const DeviceIDs = (reserved ?? []).flatMap(({ nvidiaId }) => nvidiaId ?? []);
+  return {
+    Devices: all.map(({ readOnly, source, target = source }) => ({
+      PathOnHost: source,
+      PathInContainer: target,
+      CgroupPermissions: readOnly ? 'r' : 'rw',
+    })),
+    ...(reserved && { GroupAdd: [String(DEVICE_GROUP)] }),
+    // As `docker run --gpus`: NVIDIA's toolkit adds the libraries that match the node's driver.
+    ...(DeviceIDs.length > 0 && {
+      DeviceRequests: [{ Driver: 'nvidia', DeviceIDs, Capabilities: [['gpu']] }],
+    }),
+  };
+}

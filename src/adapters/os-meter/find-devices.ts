@@ -1,0 +1,114 @@
+/** Finds GPUs, cameras, serial ports and USB sticks in /sys and /proc, as udev does (sysfs(5)). */
+import { closeSync, constants, existsSync, openSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import type { Device } from '../../ports/devices.ts';
+import { namesIn, targetOf, textOf } from './system-files.ts';
+
+/** Their files may be missing in /dev, as in a container. */
+export function findDevices(root: string): Device[] {
+  return [...findGpus(root), ...findCameras(root), ...findSerialPorts(root), ...findSticks(root)];
+}
+
+function findGpus(root: string): Device[] {
+  const nvidia = join(root, 'proc/driver/nvidia/gpus');
+  const ofNvidia = namesIn(nvidia).map((address) => {
+    const information = textOf(join(nvidia, address, 'information'));
+    const field = (name: string) => new RegExp(`^${name}:\\s*(.*)$`, 'm').exec(information)?.[1];
+    const path = join(root, `dev/nvidia${field('Device Minor')}`);
+    const model = field('Model') ?? '';
+    return { kind: 'gpu', path, files: [path], model, nvidiaId: field('GPU UUID') };
+  });
+  const drm = join(root, 'sys/class/drm');
+  const others = namesIn(drm).flatMap((name) => {
+    if (!name.startsWith('renderD')) return [];
+    const driver = driverOf(join(drm, name, 'device'));
+    // vgem has no hardware.
+    if (driver === 'nvidia' || driver === 'vgem' || driver === '') return [];
+    const path = join(root, 'dev/dri', name);
+    return { kind: 'gpu', path, files: [path], model: driver };
+  });
+  return [...ofNvidia, ...others];
+}
+
+/** The video encoders, decoders and image processors of a system on a chip are no cameras. */
+const VIDEO_PROCESSOR = /codec|isp|dec|enc|rpivid|m2m|rga/i;
+
+/** A webcam has several files: the first for pictures, the others for their metadata. */
+function findCameras(root: string): Device[] {
+  const folder = join(root, 'sys/class/video4linux');
+  const cameras = new Map<string, Device>();
+  for (const name of namesIn(folder).filter((one) => /^video\d+$/.test(one))) {
+    const hardware = targetOf(join(folder, name, 'device')) || name;
+    const model = textOf(join(folder, name, 'name'));
+    if (!isOnUsb(hardware) && VIDEO_PROCESSOR.test(model)) continue;
+    const path = join(root, 'dev', name);
+    const first = cameras.get(hardware) ?? { kind: 'camera', path, files: [], model };
+    cameras.set(hardware, { ...first, files: [...first.files, path] });
+  }
+  return [...cameras.values()];
+}
+
+/** Adapters on USB come first: many boards have a port with nothing behind it. */
+function findSerialPorts(root: string): Device[] {
+  const folder = join(root, 'sys/class/tty');
+  const consoles = textOf(join(folder, 'console/active')).split(' ');
+  const [adapters, builtIn]: [Device[], Device[]] = [[], []];
+  for (const name of namesIn(folder)) {
+    const hardware = join(folder, name, 'device');
+    // Virtual terminals have no hardware. Type 0 is a port that the kernel only reserves.
+    if (!existsSync(hardware) || textOf(join(folder, name, 'type')) === '0') continue;
+    if (consoles.includes(name)) continue;
+    const path = join(root, 'dev', name);
+    const ports = isOnUsb(targetOf(hardware)) ? adapters : builtIn;
+    ports.push({ kind: 'serial', path, files: [path], model: driverOf(hardware) });
+  }
+  return [...adapters, ...builtIn];
+}
+
+/** Without a driver of the kernel, used by a program through libusb, or storage. */
+const STICK_DRIVERS = ['', 'usbfs', 'usb-storage', 'uas'];
+
+/** Not what the machine itself uses: hubs, keyboards, network adapters and mounted disks. */
+function findSticks(root: string): Device[] {
+  const folder = join(root, 'sys/bus/usb/devices');
+  const names = namesIn(folder);
+  return names.flatMap((name) => {
+    if (!/^\d+-[\d.]+$/.test(name)) return [];
+    const interfaces = names.filter((other) => other.startsWith(`${name}:`));
+    if (!interfaces.every((one) => STICK_DRIVERS.includes(driverOf(join(folder, one))))) return [];
+    const disks = disksOf(root, interfaces);
+    if (disks.some(isDiskInUse)) return [];
+    const read = (attribute: string) => textOf(join(folder, name, attribute));
+    const numbers = ['busnum', 'devnum'].map((number) => read(number).padStart(3, '0'));
+    const path = join(root, 'dev/bus/usb', ...numbers);
+    const model = `${read('idVendor')}:${read('idProduct')} ${read('product')}`.trim();
+    return { kind: 'usb', path, files: [path, ...disks], model };
+  });
+}
+
+function disksOf(root: string, interfaces: readonly string[]): string[] {
+  const folder = join(root, 'sys/block');
+  return namesIn(folder).flatMap((name) => {
+    const parents = targetOf(join(folder, name)).split('/');
+    return interfaces.some((one) => parents.includes(one)) ? join(root, 'dev', name) : [];
+  });
+}
+
+/** open(2): `O_EXCL` fails if a partition is mounted, or is swap, or belongs to a volume group. */
+function isDiskInUse(path: string): boolean {
+  try {
+    closeSync(openSync(path, constants.O_RDONLY | constants.O_EXCL | constants.O_NONBLOCK));
+    return false;
+  } catch {
+    // If the node cannot check the disk, it does not give it away either.
+    return true;
+  }
+}
+
+function driverOf(hardware: string): string {
+  return basename(targetOf(join(hardware, 'driver')));
+}
+
+function isOnUsb(hardware: string): boolean {
+  return /\/usb\d+\//.test(hardware);
+}

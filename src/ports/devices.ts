@@ -1,0 +1,41 @@
+/** The devices of the machine, and who may open their files (docs/devices.md). */
+
+export interface Device {
+  readonly kind: string;
+  /** The file that programs open. It identifies the device on its node. */
+  readonly path: string;
+  /** `path`, and the other files that belong to the device. */
+  readonly files: readonly string[];
+  /** As the kernel names it; may be empty. */
+  readonly model: string;
+  /** The UUID of a GPU with NVIDIA's driver, whose libraries select GPUs by it. */
+  readonly nvidiaId?: string | undefined;
+}
+
+export interface DeviceFile {
+  readonly path: string;
+  /** A device that is plugged in again has a new inode, even if it has the same path. */
+  readonly inode: number;
+  readonly gid: number;
+  readonly mode: number;
+}
+
+export interface MachineDevices {
+  /** Whether `list` may return something else than at its last call. Takes microseconds. */
+  mayHaveChanged(): boolean;
+  /** In the order in which instances get them. */
+  list(): readonly Device[];
+  /** Null: there is no device file at this path. */
+  inspect(path: string): DeviceFile | null;
+  /** Lets the group read and write the file. */
+  allow(file: DeviceFile, gid: number): void;
+  /** Gives the file this group and mode again, unless it is gone or another one. */
+  restore(file: DeviceFile): void;
+}
+
+/** The devices of one instance. */
+export interface ClaimedDevices {
+  readonly list: readonly Device[];
+  /** Lets the group open their files, until the instance is removed. */
+  allow(gid: number): void;
+}
