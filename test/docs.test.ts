@@ -15,6 +15,7 @@ const limitsSource = [
   'config-limits',
   'container-limits',
   'debug-limits',
+  'device-limits',
   'etcd-limits',
   'formation-limits',
   'gossip-limits',

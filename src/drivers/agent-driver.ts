@@ -121,9 +121,9 @@ export class AgentDriver {
       changed: (devices) => this.#handle({ type: 'devicesChanged', devices }),
       lost: (id, reason) => this.#handle({ type: 'deviceLost', id, reason }),
     });
-    const complete = assignmentCompleter(this.#labels, this.#secrets, (id) => ({
-      ...this.#networks.variablesOf(id),
-      ...this.#devices.variablesOf(id),
+    const complete = assignmentCompleter(this.#labels, this.#secrets, (assignment) => ({
+      ...this.#networks.variablesOf(assignment.id),
+      ...this.#devices.variablesOf(assignment),
     }));
     this.complete = complete;
     this.artifacts = new ArtifactLoader(components.openArtifacts, {

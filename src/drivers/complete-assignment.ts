@@ -18,7 +18,7 @@ export type CompleteAssignment = (assignment: Assignment) => CompletedAssignment
 export function assignmentCompleter(
   node: PlaceValues,
   secrets: SecretOpener,
-  variablesOf: (id: string) => Readonly<Record<string, string>> = () => ({}),
+  variablesOf: (assignment: Assignment) => Readonly<Record<string, string>> = () => ({}),
 ): CompleteAssignment {
   return (declared) => {
     const { missing, spec } = withNodeValues(declared.spec, node);
@@ -27,7 +27,7 @@ export function assignmentCompleter(
         'node_unsuitable',
         `the service uses ${missing}, and there is no such label: tendril node label NODE KEY=VALUE`,
       );
-    const env = { ...variablesOf(declared.id), ...spec.env };
+    const env = { ...variablesOf(declared), ...spec.env };
     const assignment = { ...declared, spec: { ...spec, env } };
     return { assignment, secrets: secrets.open(assignment) };
   };

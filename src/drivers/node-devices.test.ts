@@ -52,7 +52,7 @@ test('a program finds all its devices in one variable', async () => {
   const { claim, devices } = await startNode();
   await claim('web-1', 2);
   const DEVICE_CAMERA = `${files.pathOf('a')},${files.pathOf('b')}`;
-  expect(devices.variablesOf('web-1')).toEqual({ DEVICE_CAMERA });
+  expect(devices.variablesOf(assignment('web-1'))).toEqual({ DEVICE_CAMERA });
 });
 
 test('DV3: a node that has restarted restores the access from before the claim', async () => {

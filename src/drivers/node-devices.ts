@@ -91,8 +91,9 @@ export class NodeDevices {
     };
   }
 
-  /** Tells a program where its devices are. */
-  variablesOf(user: string): Record<string, string> {
+  /** Tells a program where its devices are. A guest has paths of its own. */
+  variablesOf({ id: user, spec }: Assignment): Record<string, string> {
+    if (spec.runtime === 'vm') return {};
     const variables: Record<string, string> = {};
     const add = (name: string, value: string) => {
       variables[name] = name in variables ? `${variables[name]},${value}` : value;

@@ -111,8 +111,8 @@ export class TaskDriver {
     this.#runtimes = new Map(runtimes.map((runtime) => [runtime.name, runtime]));
     this.#core = new NodeTasks({ free: () => host.free(), outputsKept: limits.taskOutputs });
     this.#secrets = new SecretOpener(secrets);
-    this.#complete = assignmentCompleter(host.node, this.#secrets, (id) =>
-      host.devices.variablesOf(id),
+    this.#complete = assignmentCompleter(host.node, this.#secrets, (task) =>
+      host.devices.variablesOf(task),
     );
     this.#objects = new ObjectSockets(components.objects, host.artifacts);
     this.#retries = new Retries({ clock, logger });

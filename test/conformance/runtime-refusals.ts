@@ -14,6 +14,9 @@ const REQUESTS: Readonly<Record<Ability, object>> = {
   execute: { health: { liveness: { command: ['true'] } } },
   useVolumes: { volumes: [{ name: 'data', path: 'data' }] },
   useFiles: { configs: [{ name: 'web', folder: 'conf' }] },
+  useDevices: { resources: { devices: { serial: 1 } } },
+  useGpus: { resources: { devices: { gpu: 1 } } },
+  useCameras: { resources: { devices: { camera: 1 } } },
 };
 
 export function refusalCases(runtime: RuntimeName, programs: () => Programs): void {

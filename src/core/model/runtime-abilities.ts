@@ -15,6 +15,9 @@ export const ABILITIES = {
   execute: 'run commands beside its program',
   useVolumes: 'use volumes',
   useFiles: 'share files with its node',
+  useDevices: 'use devices',
+  useGpus: 'use a GPU, which a guest could only get with the whole PCI device',
+  useCameras: 'use a camera, whose driver runs on the node',
 } as const;
 export type Ability = keyof typeof ABILITIES;
 
@@ -31,9 +34,12 @@ const INABILITIES: Readonly<Record<RuntimeName, Partial<Record<Ability, string>>
     execute: 'use a port of the guest, for a health check or for SSH',
     useVolumes: 'use a disk, which lasts as long as its instance, or a container',
     useFiles: 'use env, or put the files into the initrd or the disk',
+    useGpus: 'use a process or a container',
+    useCameras: 'use a process or a container',
   },
   // WASI preview 1 has neither signals nor calls that open a socket.
   wasm: {
+    useDevices: 'use runtime javascript, process or container',
     listen: 'run it as a task, or serve with runtime javascript, process or container',
     connect: 'use runtime javascript, process or container',
     useObjects: 'run it as a task with inputs and outputs',
@@ -69,6 +75,7 @@ interface SpecWithNeeds {
   readonly files: Changing;
   readonly health: Readonly<Record<string, { readonly command?: unknown } | undefined>>;
   readonly stopGrace: number;
+  readonly resources: { readonly devices?: object | undefined };
 }
 
 /** An ability, and the path of the field that asks for it. */
@@ -87,6 +94,12 @@ function* needsOf(spec: SpecWithNeeds): Generator<Need> {
       if (field === 'files' || folder !== undefined) yield ['useFiles', field, at];
     }
   if (spec.artifacts.length > 0) yield ['useFiles', 'artifacts'];
+  for (const kind of Object.keys(spec.resources.devices ?? {})) {
+    const path = ['resources', 'devices', kind];
+    yield ['useDevices', ...path];
+    if (kind === 'gpu') yield ['useGpus', ...path];
+    if (kind === 'camera') yield ['useCameras', ...path];
+  }
   for (const [kind, check] of Object.entries(spec.health))
     if (check?.command !== undefined) yield ['execute', 'health', kind, 'command'];
 }

@@ -4,6 +4,7 @@
  *  VM4. The environment of a spec is for the guest, and has no effect on QEMU. It may contain
  *       secrets, so it is neither on a disk nor on a command line.
  */
+
 import { existsSync, statSync } from 'node:fs';
 import { chmod } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -23,6 +24,7 @@ import type { InstanceFolders, Launch, RunAs } from '../launcher.ts';
 import { writeScript } from '../script-file.ts';
 import { probeUser, type ServiceUser } from '../service-user.ts';
 import { inspectDisk, isLinuxKernel, provideOverlay } from './boot-files.ts';
+import { deviceArguments } from './guest-devices.ts';
 import { isGuestListening } from './guest-ports.ts';
 import { type KvmAccess, tryKvm } from './kvm.ts';
 import {
@@ -77,9 +79,10 @@ export class QemuLauncher {
       })),
     };
     await prepareExit(runAs);
+    const devices = deviceArguments(request.devices?.list ?? []);
     return {
       executable: '/bin/sh',
-      args: ['-c', START_QEMU, 'sh', executable, ...qemuArguments(machine)],
+      args: ['-c', START_QEMU, 'sh', executable, ...qemuArguments(machine), ...devices],
       workingDir: runAs.folders.work,
       environment: { TENDRIL_GUEST_ENV: guestEnvironment(request) },
       groups: kvm.isUsable ? kvm.groups : [],

@@ -4,7 +4,7 @@ import type { ResourceVector } from '../../../../src/core/model/summary.ts';
 import type { ChildView } from '../../../../src/core/model/views.ts';
 import { Meter } from '../../components/meter.tsx';
 
-type Resource = keyof ResourceVector;
+type Resource = Exclude<keyof ResourceVector, 'devices'>;
 
 export function capacityOf(children: readonly ChildView[], resource: Resource) {
   let [total, reserved] = [0, 0];

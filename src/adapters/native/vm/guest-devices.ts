@@ -1,0 +1,25 @@
+/** The arguments of QEMU that connect serial ports and USB devices of the node to a guest. */
+import { CodedError } from '../../../core/model/errors.ts';
+import type { Device } from '../../../ports/devices.ts';
+
+// Paths decide, because operators can give devices any kind. None can add an option (VM1).
+const SERIAL_PORT = /^\/dev\/(tty\w+|pts\/\d+)$/;
+const USB_DEVICE = /^\/dev\/bus\/usb\/\d+\/\d+$/;
+
+/** Throws `node_unsuitable` for any other device. */
+export function deviceArguments(devices: readonly Pick<Device, 'kind' | 'path'>[]): string[] {
+  const hasUsb = devices.some(({ path }) => USB_DEVICE.test(path));
+  const words = devices.flatMap(({ kind, path }, at) => {
+    if (USB_DEVICE.test(path)) return ['-device', `usb-host,hostdevice=${path}`];
+    if (SERIAL_PORT.test(path))
+      return [
+        ...['-chardev', `serial,id=port${at},path=${path}`],
+        ...['-device', `pci-serial,chardev=port${at}`],
+      ];
+    throw new CodedError(
+      'node_unsuitable',
+      `a guest gets only serial ports and USB devices, and device ${kind} is ${path}`,
+    );
+  });
+  return hasUsb ? ['-device', 'qemu-xhci', ...words] : words;
+}
