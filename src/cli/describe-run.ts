@@ -1,12 +1,13 @@
 /** Formats a run of a task for `tendril describe`, with the result of each node. */
-import type { PartView, RunView } from '../core/model/run-view.ts';
+import type { RunView } from '../core/model/run-view.ts';
 import { section } from './describe.ts';
-import { formatAge, formatTime } from './output/age.ts';
+import { formatAge, formatSeconds, formatTime } from './output/age.ts';
 import type { CellContext } from './output/columns.ts';
 import { formatFields } from './output/fields.ts';
 import { toneOf } from './output/painter.ts';
 import { formatTable } from './output/table.ts';
 import { printable } from './shell.ts';
+import { resultOf } from './texts/runs.ts';
 
 export function describeRun(run: RunView, { nowMs, paint }: CellContext): string {
   const { createdAtMs, endedAtMs, id, name, parts, state } = run;
@@ -15,7 +16,7 @@ export function describeRun(run: RunView, { nowMs, paint }: CellContext): string
     part.node,
     paint[toneOf(part.state)](part.state),
     part.exitCode === null ? '' : String(part.exitCode),
-    part.ranMs === null ? '' : seconds(part.ranMs),
+    part.ranMs === null ? '' : formatSeconds(part.ranMs),
     printable(resultOf(part)),
   ]);
   return [
@@ -24,7 +25,7 @@ export function describeRun(run: RunView, { nowMs, paint }: CellContext): string
       ['Task', name],
       ['State', paint[toneOf(state)](state)],
       ['Began', `${formatTime(createdAtMs)}, ${formatAge(nowMs - createdAtMs)} ago`],
-      [endedAtMs === null ? 'Running for' : 'Took', seconds(tookMs)],
+      [endedAtMs === null ? 'Running for' : 'Took', formatSeconds(tookMs)],
     ]),
     section(
       'Results',
@@ -33,13 +34,4 @@ export function describeRun(run: RunView, { nowMs, paint }: CellContext): string
         : formatTable({ head: ['NODE', 'STATE', 'EXIT CODE', 'RAN', 'LAST OUTPUT'], rows }),
     ),
   ].join('');
-}
-
-/** The last line of its output, or else the reason of its state. */
-function resultOf({ output, reason }: PartView): string {
-  return output.trimEnd().split('\n').at(-1) || reason;
-}
-
-function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(1)} s`;
 }

@@ -4,7 +4,7 @@ import type { OperationView } from '../core/model/operation.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { describeResource, section } from './describe.ts';
 import { resourceKind } from './kinds.ts';
-import { formatAge, formatTime } from './output/age.ts';
+import { formatAge, formatSeconds, formatTime } from './output/age.ts';
 import type { CellContext } from './output/columns.ts';
 import { formatFields } from './output/fields.ts';
 import { toneOf } from './output/painter.ts';
@@ -39,7 +39,7 @@ export function describeOperation(operation: OperationView, { nowMs, paint }: Ce
       ['State', paint[toneOf(state)](state)],
       ...(reason === '' ? [] : [['Reason', reason] as const]),
       ['Began', `${formatTime(createdAtMs)}, ${formatAge(nowMs - createdAtMs)} ago`],
-      [endedAtMs === null ? 'Running for' : 'Took', `${(tookMs / 1000).toFixed(1)} s`],
+      [endedAtMs === null ? 'Running for' : 'Took', formatSeconds(tookMs)],
     ]),
     section('Steps', formatSteps(operation)),
   ].join('');

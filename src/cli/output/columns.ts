@@ -2,7 +2,6 @@
  * The columns of all tables. `wide` columns need `-o wide`; scripts can rely on the others. A table
  * without wide columns fits into 80 characters.
  */
-import { parseBytes } from '../../core/base/quantity.ts';
 import { type CellValue, formatLabels, type ResourceKind } from '../../core/kinds/kind.ts';
 import type { OperationView } from '../../core/model/operation.ts';
 import type { ReplicaView } from '../../core/model/replicas.ts';
@@ -19,6 +18,7 @@ import type {
   VolumeView,
 } from '../../core/model/views.ts';
 import { printable } from '../shell.ts';
+import { otherLabelsOf, readableAmount } from '../texts/free-nodes.ts';
 import { formatEndpoint, versionState } from '../texts/services.ts';
 import { formatAge } from './age.ts';
 import { readableBytes, readableCpu, readableDistance, readablePercent } from './amounts.ts';
@@ -191,9 +191,6 @@ export const nodeColumns: readonly Column<ChildView>[] = [
   },
 ];
 
-/** The columns of the labels that every node has. The others are in one column. */
-const SHOWN_LABELS = ['os', 'arch', 'cores', 'memory', 'disk', 'gpu'];
-
 export const freeNodeColumns: readonly Column<FreeNodeView>[] = [
   { head: 'NAME', cell: (view) => view.name },
   { head: 'OS', wide: true, cell: ({ labels }) => labels.os ?? '' },
@@ -209,18 +206,9 @@ export const freeNodeColumns: readonly Column<FreeNodeView>[] = [
   {
     head: 'LABELS',
     wide: true,
-    cell: ({ labels }) =>
-      formatLabels(
-        Object.fromEntries(Object.entries(labels).filter(([key]) => !SHOWN_LABELS.includes(key))),
-      ),
+    cell: otherLabelsOf,
   },
 ];
-
-/** An operator may have replaced the amount by another text. */
-function readableAmount(label = ''): string {
-  const bytes = parseBytes(label);
-  return bytes === null ? label : readableBytes(bytes);
-}
 
 export const clusterColumns: readonly Column<ChildView>[] = [
   ...childName,
