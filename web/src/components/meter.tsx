@@ -6,15 +6,17 @@ const HIGH = 0.9;
 interface MeterProps {
   /** From 0 to 1. */
   readonly ratio: number;
+  /** A full bar is the aim, and no reason for a warning. */
+  readonly isProgress?: boolean;
   /** Default: the percentage. */
   readonly children?: ComponentChildren;
 }
 
-export function Meter({ ratio, children }: MeterProps) {
+export function Meter({ ratio, isProgress, children }: MeterProps) {
   const percent = `${Math.round(Math.min(Math.max(ratio || 0, 0), 1) * 100)}%`;
   return (
     <span class="meter">
-      <span class={ratio >= HIGH ? 'meter-bar high' : 'meter-bar'}>
+      <span class={ratio >= HIGH && !isProgress ? 'meter-bar high' : 'meter-bar'}>
         <span style={{ width: percent }} />
       </span>
       {children ?? percent}

@@ -1,12 +1,20 @@
 /** All views, by the first word of their address, in the order of the navigation. */
 import type { ComponentType } from 'preact';
 import type { IconName } from '../layout/icons.tsx';
+import { DecisionList } from './decisions/decision-list.tsx';
+import { DecisionPage } from './decisions/decision-page.tsx';
 import { EventList } from './events/event-list.tsx';
 import { InstancesView } from './instances/instance-list.tsx';
 import { InstancePage } from './instances/instance-page.tsx';
+import { TopologyList } from './micro-clouds/topology-list.tsx';
+import { TopologyPage } from './micro-clouds/topology-page.tsx';
 import { NodesView } from './nodes/node-list.tsx';
 import { NodePage } from './nodes/node-page.tsx';
 import { Overview } from './overview/overview.tsx';
+import { ServiceList } from './services/service-list.tsx';
+import { ServicePage } from './services/service-page.tsx';
+import { RunPage } from './tasks/run-page.tsx';
+import { TaskList, TaskPage } from './tasks/task-list.tsx';
 
 interface DashboardView {
   readonly title: string;
@@ -21,6 +29,17 @@ interface DashboardView {
 export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, DashboardView>([
   ['', { title: 'Overview', icon: 'overview', List: Overview }],
   ['nodes', { title: 'Nodes', icon: 'nodes', List: NodesView, Detail: NodePage }],
+  ['services', { title: 'Services', icon: 'services', List: ServiceList, Detail: ServicePage }],
   ['instances', { title: 'Instances', List: InstancesView, Detail: InstancePage }],
+  ['tasks', { title: 'Tasks', icon: 'tasks', List: TaskList, Detail: TaskPage }],
+  ['runs', { title: 'Runs', List: TaskList, Detail: RunPage }],
+  [
+    'micro-clouds',
+    { title: 'Micro clouds', icon: 'clouds', List: TopologyList, Detail: TopologyPage },
+  ],
+  [
+    'decisions',
+    { title: 'Decisions', icon: 'decisions', List: DecisionList, Detail: DecisionPage },
+  ],
   ['events', { title: 'Events', icon: 'events', List: EventList }],
 ]);

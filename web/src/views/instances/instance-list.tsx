@@ -1,43 +1,31 @@
-/** Instances of any service. */
+/** Instances with their place, version and address. */
+import { formatEndpoint } from '../../../../src/cli/texts/services.ts';
 import type { InstanceView } from '../../../../src/core/model/views.ts';
-import { Age } from '../../components/age.tsx';
-import { Badge } from '../../components/badge.tsx';
+import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';
 import { Page } from '../../components/page.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import { instanceCondition } from '../../state/health.ts';
 import { instances } from '../../state/live.ts';
-import { href, nodeHref } from '../../state/router.ts';
+import { clusterHref, href, nodeHref } from '../../state/router.ts';
 
 const COLUMNS: readonly TableColumn<InstanceView>[] = [
+  linkColumn(
+    'Instance',
+    ({ id }) => id,
+    ({ id }) => href('instances', id),
+  ),
+  stateColumn(instanceCondition),
+  linkColumn('Node', placeOf, placeHref),
+  { title: 'Version', width: '4.5rem', isOptional: true, value: (one) => one.generation },
   {
-    title: 'Instance',
-    value: ({ id }) => id,
-    cell: ({ id }) => <a href={href('instances', id)}>{id}</a>,
-  },
-  {
-    title: 'State',
-    value: (instance) => instanceCondition(instance).label,
-    cell: (instance) => <Badge {...instanceCondition(instance)} />,
-  },
-  {
-    title: 'Service',
+    title: 'Address',
+    width: '10rem',
     isOptional: true,
-    value: ({ service }) => service,
-    cell: ({ service }) => <a href={href('services', service)}>{service}</a>,
+    value: ({ endpoints }) => endpoints.map(formatEndpoint).join(', '),
   },
-  {
-    title: 'Node',
-    isOptional: true,
-    value: ({ node }) => node,
-    cell: ({ node }) => node && <a href={nodeHref(node)}>{node}</a>,
-  },
-  { title: 'Restarts', width: '6rem', isOptional: true, value: ({ restarts }) => restarts },
-  {
-    title: 'Age',
-    width: '5rem',
-    value: ({ createdAtMs }) => -createdAtMs,
-    cell: ({ createdAtMs }) => <Age sinceMs={createdAtMs} />,
-  },
+  { title: 'Restarts', width: '5rem', isOptional: true, value: (one) => one.restarts },
+  { ...ageColumn((one: InstanceView) => one.createdAtMs), isOptional: true },
+  { title: 'Reason', width: '24%', isOptional: true, value: (one) => one.reason },
 ];
 
 export function InstancesView() {
@@ -50,4 +38,13 @@ export function InstancesView() {
 
 export function InstanceTable({ instances }: { readonly instances: readonly InstanceView[] }) {
   return <Table label="instances" rows={instances} columns={COLUMNS} keyOf={({ id }) => id} />;
+}
+
+/** Its node, or the cluster that has not chosen one yet. Empty: it has no place. */
+export function placeOf({ node, child }: InstanceView): string {
+  return node || (child ?? '');
+}
+
+export function placeHref({ node, child }: InstanceView): string {
+  return node ? nodeHref(node) : clusterHref(child ?? '');
 }

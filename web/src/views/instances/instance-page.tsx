@@ -1,40 +1,97 @@
-/** One instance. */
+/** One instance with its output. The page stays of use when the instance has ended. */
+import { formatEndpoint, isOfService } from '../../../../src/cli/texts/services.ts';
 import type { InstanceView } from '../../../../src/core/model/views.ts';
+import { Command } from '../../actions/command.tsx';
+import { InstanceActions } from '../../actions/instance-actions.tsx';
+import { Logs } from '../../actions/logs.tsx';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { Facts, Page, Section } from '../../components/page.tsx';
-import { Empty, Notice } from '../../components/states.tsx';
+import { Notice } from '../../components/states.tsx';
 import { instanceCondition } from '../../state/health.ts';
-import { events, instances } from '../../state/live.ts';
-import { href, nodeHref } from '../../state/router.ts';
+import { events, instances, services } from '../../state/live.ts';
+import { href } from '../../state/router.ts';
 import { EventTable } from '../events/event-list.tsx';
+import { Missing } from '../missing.tsx';
+import { isUnplaced } from '../services/unplaced.ts';
+import { WhyUnplaced } from '../services/why-unplaced.tsx';
+import { placeHref, placeOf } from './instance-list.tsx';
 
-export function InstancePage({ name }: { readonly name: string }) {
-  const instance = instances.value.find(({ id }) => id === name);
+export function InstancePage({ name: id }: { readonly name: string }) {
+  const instance = instances.value.find((one) => one.id === id);
+  const history = events.value.filter(({ subject }) => subject === `instance/${id}`);
+  if (!instance && history.length === 0)
+    return <Missing noun="instance" name={id} view="instances" />;
   return (
-    <Page title={name} badge={instance && <Badge {...instanceCondition(instance)} />}>
-      {instance === undefined && <Empty title="This instance has ended, or has never existed" />}
-      {instance?.reason && (
-        <Notice health={instanceCondition(instance).health} title={instance.reason} />
+    <Page
+      title={id}
+      badge={
+        instance ? (
+          <Badge {...instanceCondition(instance)} />
+        ) : (
+          <Badge health="idle" label="ended" />
+        )
+      }
+      actions={instance && <InstanceActions instance={instance} />}
+    >
+      {instance ? <Present instance={instance} /> : <Ended id={id} />}
+      {instance?.node !== '' && (
+        <Section title="Logs" actions={<Command words={['logs', id, '-f']} />}>
+          <Logs id={id} revision={`${instance?.state} ${instance?.restarts}`} />
+        </Section>
       )}
-      {instance && <Facts facts={factsOf(instance)} />}
       <Section title="Events">
-        <EventTable events={events.value.filter(({ subject }) => subject === `instance/${name}`)} />
+        <EventTable events={history} />
       </Section>
     </Page>
   );
 }
 
-function factsOf(instance: InstanceView) {
-  const { service, node, generation, endpoints, restarts, lastFailure, replaces } = instance;
-  return {
+function Present({ instance }: { readonly instance: InstanceView }) {
+  const { id, service, child, node, reason, lastFailure, replaces, endpoints } = instance;
+  const facts = {
     Service: <a href={href('services', service)}>{service}</a>,
-    Node: node && <a href={nodeHref(node)}>{node}</a>,
-    Version: generation,
-    Endpoints: endpoints.map(({ name, address, port }) => `${name} ${address}:${port}`).join(', '),
-    Restarts: restarts,
-    'Last failure': lastFailure?.reason,
-    Replaces: replaces,
+    Version: instance.generation,
+    Node: child === null ? 'none yet' : <a href={placeHref(instance)}>{placeOf(instance)}</a>,
+    'In its cluster': child !== null && child !== node && (
+      <a href={href('services', `parent:${id}`, [child])}>parent:{id}</a>
+    ),
+    ...Object.fromEntries(
+      endpoints.map((endpoint) => [`Port ${endpoint.name}`, formatEndpoint(endpoint)]),
+    ),
+    Restarts: instance.restarts,
+    'Exit code': instance.exitCode,
+    Replaces: replaces && <a href={href('instances', replaces)}>{replaces}</a>,
+    Successor: successorLink(id),
+    'In this state': <Age sinceMs={instance.sinceMs} />,
     Age: <Age sinceMs={instance.createdAtMs} />,
   };
+  return (
+    <>
+      <WhyUnplaced instances={[instance]} />
+      {reason !== '' && !isUnplaced(instance) && (
+        <Notice health={instanceCondition(instance).health} title={reason} />
+      )}
+      {lastFailure && (
+        <Notice health="warning" title="Last failure">
+          <Age sinceMs={lastFailure.atMs} /> ago: {lastFailure.reason}
+        </Notice>
+      )}
+      <Facts facts={facts} />
+    </>
+  );
+}
+
+function Ended({ id }: { readonly id: string }) {
+  const service = services.value.find(({ name }) => isOfService(`instance/${id}`, name));
+  const facts = {
+    Service: service ? <a href={href('services', service.name)}>{service.name}</a> : 'deleted',
+    Successor: successorLink(id),
+  };
+  return <Facts facts={facts} />;
+}
+
+function successorLink(id: string) {
+  const successor = instances.value.find(({ replaces }) => replaces === id);
+  return successor && <a href={href('instances', successor.id)}>{successor.id}</a>;
 }

@@ -1,5 +1,6 @@
 /** One node of this orchestrator: what it has, and what it runs. */
 import { type ChildView, isConnected } from '../../../../src/core/model/views.ts';
+import { DrainButton } from '../../actions/drain-button.tsx';
 import { Usage } from '../../charts/usage.tsx';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
@@ -25,7 +26,7 @@ export function NodePage({ name }: { readonly name: string }) {
     );
   const condition = childCondition(node);
   return (
-    <Page title={name} badge={<Badge {...condition} />}>
+    <Page title={name} badge={<Badge {...condition} />} actions={<DrainButton child={node} />}>
       {!isConnected(node) && (
         <Notice health={condition.health} title="The node is not connected">
           Check that tendril runs there, and that it reaches this orchestrator:{' '}

@@ -7,7 +7,7 @@ import { Usage } from '../../charts/usage.tsx';
 import { Badge, HealthIcon } from '../../components/badge.tsx';
 import { Meter } from '../../components/meter.tsx';
 import { Columns, Page, Section } from '../../components/page.tsx';
-import { children, events, services, status } from '../../state/live.ts';
+import { children, events, instances, services, status } from '../../state/live.ts';
 import { clusterPath, href } from '../../state/router.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { capacityOf, formatAmount } from '../nodes/capacity.tsx';
@@ -26,7 +26,13 @@ export function Overview() {
   const clusters = useMemo(() => own.filter(({ kind }) => kind === 'cluster'), [own]);
   const marks = useMemo(() => siteMarks(clusters, nodes.items), [clusters, nodes]);
   const parent = status.value?.parent ?? null;
-  const problems = findProblems({ parent, services: services.value, clusters, nodes });
+  const problems = findProblems({
+    parent,
+    services: services.value,
+    instances: instances.value,
+    clusters,
+    nodes,
+  });
   const count = `${problems.length} ${problems.length === 1 ? 'problem' : 'problems'}`;
   const health = problems[0]?.health;
   return (

@@ -1,6 +1,11 @@
 /** What needs the attention of an operator, worst first. */
 import type { NodeList } from '../../../../src/api/schemas.ts';
-import type { ChildView, ServiceView, StatusView } from '../../../../src/core/model/views.ts';
+import type {
+  ChildView,
+  InstanceView,
+  ServiceView,
+  StatusView,
+} from '../../../../src/core/model/views.ts';
 import {
   childCondition,
   type HealthLevel,
@@ -9,6 +14,7 @@ import {
   severityOf,
 } from '../../state/health.ts';
 import { clusterHref, href, nodeHref } from '../../state/router.ts';
+import { isUnplaced } from '../services/unplaced.ts';
 
 export interface OpenProblem {
   readonly health: HealthLevel;
@@ -20,14 +26,17 @@ export interface OpenProblem {
 interface ProblemSources {
   readonly parent: StatusView['parent'];
   readonly services: readonly ServiceView[];
+  readonly instances: readonly InstanceView[];
   readonly clusters: readonly ChildView[];
   readonly nodes: NodeList;
 }
 
-export function findProblems({ parent, services, clusters, nodes }: ProblemSources): OpenProblem[] {
+export function findProblems(sources: ProblemSources): OpenProblem[] {
+  const { parent, services, instances, clusters, nodes } = sources;
+  const unplaced = new Set(instances.filter(isUnplaced).map(({ service }) => service));
   const ready = new Set(clusters.filter(({ state }) => state === 'ready').map(({ name }) => name));
   const problems: OpenProblem[] = [
-    ...services.flatMap(serviceProblem),
+    ...services.flatMap((service) => serviceProblem(service, unplaced.has(service.name))),
     ...[...clusters, ...nodes.items].flatMap(childProblem),
     ...nodes.unanswered
       .filter(({ cluster }) => ready.has(cluster) || cluster.includes('/'))
@@ -48,10 +57,14 @@ export function findProblems({ parent, services, clusters, nodes }: ProblemSourc
   return problems.sort((a, b) => severityOf(b.health) - severityOf(a.health));
 }
 
-function serviceProblem(service: ServiceView): OpenProblem | [] {
+function serviceProblem(service: ServiceView, hasUnplaced: boolean): OpenProblem | [] {
   const { name, phase, reason, running, wanted, failedUpdate } = service;
   const { health } = serviceCondition(service);
   const link = href('services', name);
+  if (hasUnplaced && phase !== 'FAILED') {
+    const title = `Service ${name} ${running > 0 ? 'has instances that are' : 'is'} not placed`;
+    return { health: 'warning', title, detail: reason, href: link };
+  }
   if (isProblem(health)) {
     const state = running > 0 ? `has ${running} of ${wanted} instances` : 'is not running';
     const title = `Service ${name} ${phase === 'FAILED' ? 'is failing' : state}`;

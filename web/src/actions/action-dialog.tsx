@@ -1,0 +1,82 @@
+/** Asks before an action, and shows its command. A refusal stays in the dialog. */
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { request } from '../api/client.ts';
+import { Dialog } from '../components/dialog.tsx';
+import { ErrorNotice } from '../components/states.tsx';
+import type { Action } from './actions.ts';
+import { Command } from './command.tsx';
+import { useAttempt } from './use-attempt.ts';
+
+export interface Closable {
+  readonly onClose: () => void;
+}
+
+interface DialogButtonProps {
+  readonly label: string;
+  readonly isPrimary?: boolean;
+  /** Returns the dialog. Each time it opens, it starts with a new state. */
+  readonly children: (close: () => void) => ComponentChildren;
+}
+
+export function DialogButton({ label, isPrimary, children }: DialogButtonProps) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <button
+        type="button"
+        class={isPrimary ? 'primary' : undefined}
+        aria-haspopup="dialog"
+        onClick={() => setOpen(true)}
+      >
+        {label}
+      </button>
+      {isOpen && children(() => setOpen(false))}
+    </>
+  );
+}
+
+interface ActionDialogProps extends Closable {
+  /** On the button, and in the title. */
+  readonly verb: string;
+  readonly subject: string;
+  /** null: the fields are not complete. */
+  readonly action: Action | null;
+  /** What the action does, and its fields. */
+  readonly children: ComponentChildren;
+}
+
+export function ActionDialog({ verb, subject, action, onClose, children }: ActionDialogProps) {
+  const { attempt, error, isBusy } = useAttempt();
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    if (action === null) return;
+    void attempt(async () => {
+      await request(action.path, { method: 'POST', body: action.body });
+      onClose();
+    });
+  };
+  return (
+    <Dialog title={`${verb} ${subject}`} onClose={onClose}>
+      <form onSubmit={submit} aria-busy={isBusy}>
+        {children}
+        <ErrorNotice error={error} />
+        <div class="dialog-foot">
+          {action && <Command words={action.command} />}
+          <button type="submit" class="primary" disabled={action === null} autofocus>
+            {verb}
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+/** For an action without fields. */
+export function ActionButton(props: Omit<ActionDialogProps, 'onClose'>) {
+  return (
+    <DialogButton label={props.verb}>
+      {(close) => <ActionDialog {...props} onClose={close} />}
+    </DialogButton>
+  );
+}

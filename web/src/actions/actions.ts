@@ -1,0 +1,72 @@
+/** Each action as data: its request to the API, and the command that does the same. */
+import type { ChildKind } from '../../../src/core/model/membership.ts';
+
+export interface Action {
+  /** The words after `tendril`. */
+  readonly command: readonly string[];
+  /** Of a POST request. */
+  readonly path: string;
+  readonly body?: object;
+}
+
+/** A node of this orchestrator, a cluster, or a node of a cluster. */
+export interface MigrationTarget {
+  readonly kind: ChildKind;
+  /** `n2` or `garching/n2`. */
+  readonly name: string;
+}
+
+function onService(verb: string, service: string, words: string[] = [], body?: object): Action {
+  const path = `/v1/services/${encodeURIComponent(service)}/${verb}`;
+  return { command: [verb, service, ...words], path, ...(body && { body }) };
+}
+
+export function scale(service: string, replicas: number): Action {
+  return onService('scale', service, [String(replicas)], { replicas });
+}
+
+export function restart(service: string): Action {
+  return onService('restart', service);
+}
+
+export function promote(service: string): Action {
+  return onService('promote', service);
+}
+
+export function rollBack(service: string, to: number): Action {
+  return onService('rollback', service, ['--to', String(to)], { to });
+}
+
+/** `target` null: any other node. */
+export function migrate(instance: string, target: MigrationTarget | null): Action {
+  return {
+    command: ['migrate', instance, ...(target ? ['--to', `${target.kind}/${target.name}`] : [])],
+    path: `/v1/instances/${encodeURIComponent(instance)}/migrate`,
+    body: target ? { [target.kind]: target.name } : {},
+  };
+}
+
+export function drain(kind: ChildKind, name: string): Action {
+  const path = `/v1/${kind}s/${encodeURIComponent(name)}/drain`;
+  return { command: [kind, 'drain', name], path, body: { draining: true } };
+}
+
+/** Also ends a drain. */
+export function uncordon(kind: ChildKind, name: string): Action {
+  const path = `/v1/${kind}s/${encodeURIComponent(name)}/cordon`;
+  return { command: [kind, 'uncordon', name], path, body: { cordoned: false } };
+}
+
+export function cancelRun(id: string): Action {
+  return { command: ['task', 'cancel', id], path: `/v1/runs/${encodeURIComponent(id)}/cancel` };
+}
+
+/** `cluster`: the path from the orchestrator that serves the page. */
+export function commandLine(words: readonly string[], cluster: readonly string[]): string {
+  const place = cluster.length > 0 ? ['--cluster', cluster.join('/')] : [];
+  return ['tendril', ...place, ...words].map(quoteForShell).join(' ');
+}
+
+function quoteForShell(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}

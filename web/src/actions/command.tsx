@@ -1,0 +1,24 @@
+/** The command that does the same as an action, for the cluster that the page shows. */
+import './actions.css';
+import { useState } from 'preact/hooks';
+import { clusterPath } from '../state/router.ts';
+import { commandLine } from './actions.ts';
+
+export function Command({ words }: { readonly words: readonly string[] }) {
+  const line = commandLine(words, clusterPath.value);
+  const [copied, setCopied] = useState('');
+  // Without permission for the clipboard, a click on the text still selects all of it.
+  const copy = () =>
+    navigator.clipboard.writeText(line).then(
+      () => setCopied(line),
+      () => undefined,
+    );
+  return (
+    <div class="command">
+      <code>{line}</code>
+      <button type="button" class="quiet" onClick={copy}>
+        {copied === line ? 'Copied' : 'Copy'}
+      </button>
+    </div>
+  );
+}

@@ -1,0 +1,72 @@
+/** The buttons of an instance. */
+import { useId, useState } from 'preact/hooks';
+import type { NodeList } from '../../../src/api/schemas.ts';
+import type { InstanceView } from '../../../src/core/model/views.ts';
+import { useAnswer } from '../api/use-answer.ts';
+import { children } from '../state/live.ts';
+import { ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';
+import { migrate } from './actions.ts';
+import { LazyDialog } from './lazy-dialog.tsx';
+
+const TARGETS_MS = 30_000;
+const TARGETS_SUGGESTED = 50;
+
+export function InstanceActions({ instance }: { readonly instance: InstanceView }) {
+  const { id, child } = instance;
+  if (child === null) return null;
+  return (
+    <>
+      <DialogButton label="Terminal">
+        {(close) => (
+          <LazyDialog
+            title={`Terminal in ${id}`}
+            load={() => import('./terminal.tsx')}
+            onClose={close}
+          >
+            {({ TerminalPanel }) => <TerminalPanel instance={id} />}
+          </LazyDialog>
+        )}
+      </DialogButton>
+      <DialogButton label="Migrate">
+        {(close) => <MigrateDialog instance={instance} onClose={close} />}
+      </DialogButton>
+    </>
+  );
+}
+
+function MigrateDialog({ instance, onClose }: Closable & { readonly instance: InstanceView }) {
+  const [text, setText] = useState('');
+  const listId = useId();
+  const nodes = useAnswer<NodeList>('/v1/nodes?recursive=true', TARGETS_MS).value?.items ?? [];
+  const clusters = children.value.filter(({ kind }) => kind === 'cluster');
+  const name = text.trim();
+  const kind = clusters.some((cluster) => cluster.name === name) ? 'cluster' : 'node';
+  const suggested = [...clusters, ...nodes]
+    .filter((one) => one.state === 'ready' && one.name !== instance.node && one.name.includes(name))
+    .slice(0, TARGETS_SUGGESTED);
+  const action = migrate(instance.id, name === '' ? null : { kind, name });
+  return (
+    <ActionDialog verb="Migrate" subject={instance.id} {...{ action, onClose }}>
+      <label>
+        Node or cluster
+        <input
+          list={listId}
+          placeholder="any other node"
+          autofocus
+          autocapitalize="none"
+          value={text}
+          onInput={({ currentTarget }) => setText(currentTarget.value)}
+        />
+      </label>
+      <datalist id={listId}>
+        {suggested.map((one) => (
+          <option key={one.name} value={one.name} />
+        ))}
+      </datalist>
+      <p class="muted">
+        A new instance starts there, then this one stops. It stays if the new instance finds no
+        place, or does not become ready.
+      </p>
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,95 @@
+/** Follows the output of an instance or a task. It scrolls along until the user scrolls up. */
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { logsPath } from '../../../src/core/model/log-options.ts';
+import { streamText } from '../api/client.ts';
+import { type RequestError, toRequestError } from '../api/error.ts';
+import { ErrorNotice } from '../components/states.tsx';
+import { appendOutput, TAIL_CHARACTERS, TAIL_LINES } from './output-tail.ts';
+
+const DRAW_MS = 100;
+const RETRY_MS = 3_000;
+const AT_END_PX = 8;
+
+interface LogsProps {
+  /** Of an instance, or of an attempt of a task. */
+  readonly id: string;
+  /** Of an ended task: the path to its node. */
+  readonly node?: string | undefined;
+  /** A stream ends with its process. It is opened again when this value changes. */
+  readonly revision?: string;
+}
+
+interface ShownOutput {
+  readonly text: string;
+  readonly error: RequestError | null;
+}
+
+export function Logs({ id, node, revision }: LogsProps) {
+  const [{ text, error }, setOutput] = useState<ShownOutput>({ text: '', error: null });
+  const path = logsPath(id, { follow: true, tail: TAIL_LINES, node });
+  const isVisible = useIsVisible();
+  useEffect(() => {
+    // A browser opens only six connections to a host, for all its tabs.
+    if (!isVisible) return;
+    const stopped = new AbortController();
+    void follow(path, stopped.signal, (change) => setOutput((last) => ({ ...last, ...change })));
+    return () => stopped.abort();
+  }, [path, revision, isVisible]);
+  const box = useRef<HTMLElement>(null);
+  const isAtEnd = useRef(true);
+  useLayoutEffect(() => {
+    if (isAtEnd.current) box.current?.scrollTo(0, box.current.scrollHeight);
+  }, [text]);
+  const onScroll = ({ currentTarget: it }: { readonly currentTarget: Element }): void => {
+    isAtEnd.current = it.scrollHeight - it.scrollTop - it.clientHeight < AT_END_PX;
+  };
+  return (
+    <>
+      <ErrorNotice error={error} />
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls it */}
+      <section ref={box} class="logs" aria-label="Output" tabIndex={0} onScroll={onScroll}>
+        <pre>{text || <span class="muted">No output</span>}</pre>
+      </section>
+    </>
+  );
+}
+
+/** DB4: each stream starts with the stored lines, and replaces the text. */
+async function follow(
+  path: string,
+  signal: AbortSignal,
+  show: (change: Partial<ShownOutput>) => void,
+): Promise<void> {
+  let text = '';
+  let pending = '';
+  let timer: number | undefined;
+  const draw = (): void => {
+    clearTimeout(timer);
+    timer = undefined;
+    text = appendOutput(text, pending);
+    pending = '';
+    if (!signal.aborted) show({ text, error: null });
+  };
+  try {
+    for await (const more of streamText(path, { signal })) {
+      pending = (pending + more).slice(-TAIL_CHARACTERS);
+      timer ??= setTimeout(draw, DRAW_MS);
+    }
+    draw();
+  } catch (cause) {
+    if (pending !== '') draw();
+    if (signal.aborted) return;
+    show({ error: toRequestError(cause) });
+    setTimeout(() => void follow(path, signal, show), RETRY_MS);
+  }
+}
+
+function useIsVisible(): boolean {
+  const [isVisible, setVisible] = useState(!document.hidden);
+  useEffect(() => {
+    const update = () => setVisible(!document.hidden);
+    document.addEventListener('visibilitychange', update);
+    return () => document.removeEventListener('visibilitychange', update);
+  }, []);
+  return isVisible;
+}

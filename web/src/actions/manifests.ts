@@ -1,0 +1,81 @@
+/** Reads and applies manifests with the code of `tendril apply`. */
+import type { ApplyResult } from '../../../src/api/schemas.ts';
+import { applyAll } from '../../../src/cli/manifest/apply-all.ts';
+import type { LocalFiles } from '../../../src/cli/manifest/manifest-source.ts';
+import { parseManifests } from '../../../src/cli/manifest/parse-manifests.ts';
+import { formatDetail } from '../../../src/cli/texts/error-details.ts';
+import { limits } from '../../../src/core/base/limits.ts';
+import { formatBytes } from '../../../src/core/base/quantity.ts';
+import { refused } from '../../../src/core/base/result.ts';
+import type { Resource } from '../../../src/core/kinds/kind.ts';
+import { encodeResource } from '../../../src/core/kinds/registry.ts';
+import { CodedError, type ErrorDetail } from '../../../src/core/model/errors.ts';
+import { request } from '../api/client.ts';
+import { RequestError } from '../api/error.ts';
+
+export interface ManifestText {
+  /** Of the file. null: the user has typed the text. */
+  readonly name: string | null;
+  readonly text: string;
+}
+
+export interface ParsedManifests {
+  readonly resources: readonly Resource[];
+  /** Fields of a Compose file that have no effect. */
+  readonly notes: readonly string[];
+}
+
+const DETAILS_SHOWN = 20;
+
+const NO_FILES: LocalFiles = {
+  absolutePathOf: () => null,
+  typeOf: async () => null,
+  readText: async () =>
+    refused(
+      'is a local file, which the dashboard cannot read: write its text into the manifest, or use tendril apply -f',
+    ),
+};
+
+/** Throws a `RequestError`. */
+export async function readManifestFile(file: File): Promise<ManifestText> {
+  checkSize(file.size);
+  return { name: file.name, text: await file.text() };
+}
+
+/** Throws a `RequestError` with the line of each mistake. */
+export async function parseManifestText({ name, text }: ManifestText): Promise<ParsedManifests> {
+  checkSize(text.length);
+  const notes: string[] = [];
+  const source = { name: name ?? 'manifest', text, files: NO_FILES, variables: {} };
+  try {
+    const manifests = await parseManifests([source], (note) => notes.push(formatDetail(note)));
+    return { resources: manifests.map(({ resource }) => resource), notes };
+  } catch (error) {
+    throw error instanceof CodedError ? asRequestError(error) : error;
+  }
+}
+
+/** Throws a `RequestError`. */
+export function applyResources(resources: readonly Resource[], isDryRun: boolean) {
+  const apply = async (batch: readonly Resource[]) => {
+    const body = { resources: batch.map(encodeResource) };
+    return (await request<{ items: ApplyResult[] }>(`/v1/apply?dryRun=${isDryRun}`, { body }))
+      .items;
+  };
+  return applyAll({ apply }, resources, isDryRun);
+}
+
+function checkSize(bytes: number): void {
+  if (bytes <= limits.manifestBytes) return;
+  const what = `a manifest has at most ${formatBytes(limits.manifestBytes)}`;
+  throw asRequestError(new CodedError('too_large', what));
+}
+
+function asRequestError({ code, message, hint, details }: CodedError): RequestError {
+  const withLine = ({ field, line, message }: ErrorDetail) => ({
+    field: [line && `line ${line}`, field].filter(Boolean).join(': ') || 'manifest',
+    message,
+  });
+  const shown = details.slice(0, DETAILS_SHOWN).map(withLine);
+  return new RequestError({ code, message, hint: shown.length > 0 ? '' : hint, details: shown });
+}

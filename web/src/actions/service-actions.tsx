@@ -1,0 +1,97 @@
+/** The buttons that change a service. */
+import { useState } from 'preact/hooks';
+import { versionState } from '../../../src/cli/texts/services.ts';
+import type { ServiceView, VersionView } from '../../../src/core/model/views.ts';
+import { ActionButton, ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';
+import { promote, restart, rollBack, scale } from './actions.ts';
+import { ApplyButton } from './apply-button.tsx';
+
+interface ServiceActionsProps {
+  readonly service: ServiceView;
+  /** Oldest first. */
+  readonly versions: readonly VersionView[];
+}
+
+export function ServiceActions({ service, versions }: ServiceActionsProps) {
+  const { name, isCanaryReady, spec } = service;
+  const { replicas } = spec;
+  const earlier = versions.filter(({ isPresent }) => !isPresent).toReversed();
+  return (
+    <>
+      {isCanaryReady && (
+        <ActionButton verb="Promote" subject={name} action={promote(name)}>
+          <p>The update continues, and replaces all other instances.</p>
+        </ActionButton>
+      )}
+      {typeof replicas === 'number' && (
+        <DialogButton label="Scale">
+          {(close) => <ScaleDialog {...{ name, replicas }} onClose={close} />}
+        </DialogButton>
+      )}
+      <ActionButton verb="Restart" subject={name} action={restart(name)}>
+        <p>
+          New instances replace all instances, one after the other. If a new instance does not
+          become ready, the others stay.
+        </p>
+      </ActionButton>
+      {earlier.length > 0 && (
+        <DialogButton label="Roll back">
+          {(close) => <RollbackDialog {...{ name, earlier }} onClose={close} />}
+        </DialogButton>
+      )}
+      <ApplyButton service={service} />
+    </>
+  );
+}
+
+interface ScaleDialogProps extends Closable {
+  readonly name: string;
+  readonly replicas: number;
+}
+
+function ScaleDialog({ name, replicas, onClose }: ScaleDialogProps) {
+  const [text, setText] = useState(String(replicas));
+  const action = /^\d{1,9}$/.test(text) ? scale(name, Number(text)) : null;
+  return (
+    <ActionDialog verb="Scale" subject={name} {...{ action, onClose }}>
+      <label>
+        Instances
+        <input
+          type="number"
+          min={0}
+          autofocus
+          value={text}
+          onInput={({ currentTarget }) => setText(currentTarget.value)}
+        />
+      </label>
+      <p class="muted">0 stops all instances and keeps the service.</p>
+    </ActionDialog>
+  );
+}
+
+interface RollbackDialogProps extends Closable {
+  readonly name: string;
+  /** Newest first. */
+  readonly earlier: readonly VersionView[];
+}
+
+function RollbackDialog({ name, earlier, onClose }: RollbackDialogProps) {
+  const suggested = earlier.find(({ outcome }) => outcome === 'worked') ?? earlier[0];
+  const [to, setTo] = useState(suggested?.generation ?? 1);
+  return (
+    <ActionDialog verb="Roll back" subject={name} action={rollBack(name, to)} onClose={onClose}>
+      <label>
+        Version
+        <select autofocus value={to} onChange={(event) => setTo(Number(event.currentTarget.value))}>
+          {earlier.map((version) => (
+            <option key={version.generation} value={version.generation}>
+              {version.generation}, {versionState(version).text}
+              {version.change && `: ${version.change}`}
+            </option>
+          ))}
+        </select>
+      </label>
+      <p class="muted">Instances that run this version already stay.</p>
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,93 @@
+/** A shell in an instance, over a WebSocket. docs/debugging.md describes the frames. */
+import type { DebugControl, TerminalSize } from '../../../src/core/model/debug.ts';
+import { openWebSocket, request } from '../api/client.ts';
+import { toRequestError } from '../api/error.ts';
+import type { Condition } from '../state/health.ts';
+
+export const SHELL = 'sh';
+
+const INPUT = 0;
+const CONTROL = 3;
+/** A frame has at most 256 KiB. */
+const INPUT_BYTES = 64 * 1024;
+
+export interface ShellListener {
+  output(bytes: Uint8Array): void;
+  changed(condition: Condition): void;
+}
+
+export class ShellSession {
+  readonly #path: string;
+  readonly #socket: WebSocket;
+  readonly #listener: ShellListener;
+  #phase: 'connecting' | 'open' | 'ended' = 'connecting';
+  #size: TerminalSize;
+
+  constructor(instance: string, size: TerminalSize, listener: ShellListener) {
+    const query = `command=${SHELL}&stdin=true&terminal=xterm-256color&rows=${size.rows}&columns=${size.columns}`;
+    this.#path = `/v1/debug/${encodeURIComponent(instance)}/exec?${query}`;
+    this.#size = size;
+    this.#listener = listener;
+    this.#socket = openWebSocket(this.#path);
+    this.#socket.binaryType = 'arraybuffer';
+    this.#socket.onmessage = ({ data }) => this.#receive(new Uint8Array(data));
+    this.#socket.onclose = () => void this.#explainClose();
+  }
+
+  write(text: string): void {
+    const bytes = new TextEncoder().encode(text);
+    for (let at = 0; at < bytes.length; at += INPUT_BYTES)
+      this.#send(INPUT, bytes.subarray(at, at + INPUT_BYTES));
+  }
+
+  resize(size: TerminalSize): void {
+    this.#size = size;
+    this.#send(CONTROL, new TextEncoder().encode(JSON.stringify({ type: 'resize', ...size })));
+  }
+
+  close(): void {
+    this.#phase = 'ended';
+    this.#socket.close();
+  }
+
+  #send(channel: number, bytes: Uint8Array): void {
+    if (this.#phase === 'open') this.#socket.send(Uint8Array.of(channel, ...bytes));
+  }
+
+  #receive(frame: Uint8Array): void {
+    const [channel = INPUT] = frame;
+    if (channel < CONTROL) this.#listener.output(frame.subarray(1));
+    if (channel !== CONTROL) return;
+    const control: DebugControl = JSON.parse(new TextDecoder().decode(frame.subarray(1)));
+    if (control.type === 'opened') {
+      this.#phase = 'open';
+      this.resize(this.#size);
+      this.#listener.changed({ health: 'good', label: 'Connected' });
+    }
+    if (control.type === 'exited')
+      this.#end({ health: 'idle', label: `The shell has ended with code ${control.exitCode}` });
+    if (control.type === 'failed') {
+      const label = `${control.code.replaceAll('_', ' ')}: ${control.problem}`;
+      this.#end({ health: 'bad', label });
+    }
+  }
+
+  async #explainClose(): Promise<void> {
+    if (this.#phase === 'open') this.#end({ health: 'bad', label: 'The connection is lost' });
+    if (this.#phase === 'ended') return;
+    // A browser hides why a WebSocket was refused. A plain request is refused for the same reasons,
+    // and otherwise only because it is no WebSocket.
+    const { code, message, hint } = toRequestError(await request(this.#path).catch((e) => e));
+    const label =
+      code === 'invalid_request'
+        ? 'The instance does not run, or its node is not connected'
+        : `${message}. ${hint}`;
+    this.#end({ health: 'bad', label });
+  }
+
+  #end(condition: Condition): void {
+    if (this.#phase === 'ended') return;
+    this.close();
+    this.#listener.changed(condition);
+  }
+}

@@ -1,0 +1,34 @@
+/** The health of topologies, their clusters, and their operations. */
+import type { TopologyView } from '../../../../src/core/kinds/topology/schema.ts';
+import type { OperationView } from '../../../../src/core/model/operation.ts';
+import type { Condition, HealthLevel } from '../../state/health.ts';
+
+export type TopologyCluster = TopologyView['clusters'][number];
+
+const TOPOLOGIES: Readonly<Record<TopologyView['phase'], HealthLevel>> = {
+  FORMING: 'busy',
+  READY: 'good',
+  CANARY: 'warning',
+  FAILED: 'bad',
+  ORPHANED: 'idle',
+  ENDING: 'busy',
+};
+
+export function topologyCondition({ phase }: TopologyView): Condition {
+  return { health: TOPOLOGIES[phase], label: phase.toLowerCase() };
+}
+
+export function clusterCondition({ state }: TopologyCluster): Condition {
+  return { health: state === 'ready' ? 'good' : 'busy', label: state };
+}
+
+const OPERATIONS: Readonly<Record<OperationView['state'], HealthLevel>> = {
+  PENDING: 'idle',
+  IN_PROGRESS: 'busy',
+  CREATED: 'good',
+  FAILED: 'bad',
+};
+
+export function operationCondition({ state }: OperationView): Condition {
+  return { health: OPERATIONS[state], label: state.toLowerCase().replace('_', ' ') };
+}

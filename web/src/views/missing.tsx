@@ -1,0 +1,29 @@
+/** The page of something that does not exist, or whose answer has not come. */
+import type { RequestError } from '../api/error.ts';
+import { Page } from '../components/page.tsx';
+import { Empty, ErrorNotice, Loading } from '../components/states.tsx';
+import { href } from '../state/router.ts';
+
+interface MissingProps {
+  /** Such as `service`. */
+  readonly noun: string;
+  readonly name: string;
+  /** The view with the list. */
+  readonly view: string;
+}
+
+export function Missing({ noun, name, view }: MissingProps) {
+  return (
+    <Page title={name}>
+      <Empty title={`There is no ${noun} ${name}`}>
+        <a href={href(view)}>Go to the list</a>
+      </Empty>
+    </Page>
+  );
+}
+
+/** `error` null: the first request is under way. */
+export function Unanswered({ error, ...props }: MissingProps & { error: RequestError | null }) {
+  if (error?.code === 'not_found') return <Missing {...props} />;
+  return <Page title={props.name}>{error ? <ErrorNotice error={error} /> : <Loading />}</Page>;
+}

@@ -1,0 +1,121 @@
+/** One service: its problems first, then its instances, users, versions and events. */
+import './services.css';
+import { readableBytes, readableCpu } from '../../../../src/cli/output/amounts.ts';
+import { formatEndpoint, isOfService } from '../../../../src/cli/texts/services.ts';
+import { formatLabels } from '../../../../src/core/kinds/kind.ts';
+import type { InstanceView, ServiceView, VersionView } from '../../../../src/core/model/views.ts';
+import { ServiceActions } from '../../actions/service-actions.tsx';
+import { useAnswer } from '../../api/use-answer.ts';
+import { Usage } from '../../charts/usage.tsx';
+import { Age } from '../../components/age.tsx';
+import { Badge } from '../../components/badge.tsx';
+import { Columns, Facts, Page, Section } from '../../components/page.tsx';
+import { Notice } from '../../components/states.tsx';
+import { formatAddress } from '../../state/address.ts';
+import { serviceCondition } from '../../state/health.ts';
+import { events, instances, services } from '../../state/live.ts';
+import { clusterPath } from '../../state/router.ts';
+import { EventTable } from '../events/event-list.tsx';
+import { InstanceTable } from '../instances/instance-list.tsx';
+import { Missing } from '../missing.tsx';
+import { SiteTable } from './site-table.tsx';
+import { isUnplaced } from './unplaced.ts';
+import { ServiceUsers } from './users.tsx';
+import { VersionTable } from './version-table.tsx';
+import { WhyUnplaced } from './why-unplaced.tsx';
+
+export function ServicePage({ name }: { readonly name: string }) {
+  const service = services.value.find((one) => one.name === name);
+  const isOwn = service?.owner === 'user';
+  const versionsPath = isOwn ? `/v1/services/${encodeURIComponent(name)}/versions` : null;
+  const versions = useAnswer<{ items: VersionView[] }>(versionsPath).value?.items ?? [];
+  if (!service) return <Missing noun="service" name={name} view="services" />;
+  const own = instances.value.filter((one) => one.service === name);
+  return (
+    <Page
+      title={name}
+      badge={<Badge {...serviceCondition(service)} />}
+      actions={isOwn && <ServiceActions {...{ service, versions }} />}
+    >
+      <WhyUnplaced instances={own} />
+      <ServiceNotices service={service} instances={own} />
+      <Facts facts={factsOf(service)} />
+      {service.spec.selfOrganising && <ServiceUsers service={service} instances={own} />}
+      <Columns>
+        <Section title="Sites">
+          <SiteTable instances={own} />
+        </Section>
+        {isOwn && (
+          <Section title="Versions">
+            <VersionTable versions={versions} instances={own} />
+          </Section>
+        )}
+      </Columns>
+      <Section title="Instances">
+        <InstanceTable instances={own} />
+      </Section>
+      <Usage path={`/v1/readings/services/${encodeURIComponent(name)}`} />
+      <Section title="Events">
+        <EventTable events={events.value.filter(({ subject }) => isOfService(subject, name))} />
+      </Section>
+    </Page>
+  );
+}
+
+interface ServiceNoticesProps {
+  readonly service: ServiceView;
+  readonly instances: readonly InstanceView[];
+}
+
+function ServiceNotices({ service, instances }: ServiceNoticesProps) {
+  const { name, owner, reason, failedUpdate } = service;
+  const isExplained = instances.some((one) => isUnplaced(one) && one.reason === reason);
+  const above = clusterPath.value.slice(0, -1);
+  const atParent = { clusters: above, view: 'instances', name: name.slice('parent:'.length) };
+  return (
+    <>
+      {reason !== '' && !isExplained && (
+        <Notice health={serviceCondition(service).health} title={reason} />
+      )}
+      {failedUpdate && (
+        <Notice health="bad" title={`Version ${failedUpdate.generation} has failed`}>
+          {failedUpdate.reason}. The service has returned to the version before.
+        </Notice>
+      )}
+      {owner === 'parent' && (
+        <Notice health="idle" title="This service is an instance of the parent">
+          Change it there
+          {clusterPath.value.length > 0 && (
+            <>
+              : <a href={formatAddress(atParent)}>{atParent.name}</a>
+            </>
+          )}
+          .
+        </Notice>
+      )}
+    </>
+  );
+}
+
+function factsOf({
+  spec,
+  running,
+  wanted,
+  generation,
+  labels,
+  openPorts,
+  createdAtMs,
+}: ServiceView) {
+  const { cpu, memory } = spec.resources;
+  return {
+    Ready: `${running} of ${wanted}`,
+    Version: generation,
+    Runtime: spec.runtime,
+    Image: spec.runtime === 'container' && spec.image,
+    'CPU of each': readableCpu(cpu * 1000),
+    'Memory of each': memory !== undefined && readableBytes(memory),
+    'Published at': openPorts?.map((port) => formatEndpoint(port)).join(', '),
+    Labels: formatLabels(labels),
+    Age: <Age sinceMs={createdAtMs} />,
+  };
+}

@@ -1,0 +1,28 @@
+/** The instances of a service, counted by site and by version. */
+import type { InstanceView } from '../../../../src/core/model/views.ts';
+
+export interface InstanceGroup<Key> {
+  readonly key: Key;
+  readonly instances: InstanceView[];
+  ready: number;
+}
+
+export function groupInstances<Key>(
+  instances: readonly InstanceView[],
+  keyOf: (instance: InstanceView) => Key,
+): InstanceGroup<Key>[] {
+  const groups = new Map<Key, InstanceGroup<Key>>();
+  for (const instance of instances) {
+    const key = keyOf(instance);
+    const group = groups.get(key) ?? { key, instances: [], ready: 0 };
+    group.instances.push(instance);
+    if (instance.ready) group.ready += 1;
+    groups.set(key, group);
+  }
+  return [...groups.values()];
+}
+
+/** The cluster of the instance. Empty: a node of this orchestrator has it. null: it has no place. */
+export function siteOf({ child, node }: InstanceView): string | null {
+  return child === node ? '' : child;
+}

@@ -1,0 +1,67 @@
+/** The newest runs of all tasks, or of one. */
+import { resultOf } from '../../../../src/cli/texts/runs.ts';
+import type { RunView } from '../../../../src/core/model/run-view.ts';
+import type { TaskState } from '../../../../src/core/model/task.ts';
+import { useAnswer } from '../../api/use-answer.ts';
+import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';
+import { ErrorNotice, Loading } from '../../components/states.tsx';
+import { Table, type TableColumn } from '../../components/table.tsx';
+import type { Condition, HealthLevel } from '../../state/health.ts';
+import { href } from '../../state/router.ts';
+
+const RUNS_SHOWN = 200;
+export const RUNS_MS = 1_500;
+
+const STATES: Readonly<Record<TaskState, HealthLevel>> = {
+  QUEUED: 'idle',
+  RUNNING: 'busy',
+  SUCCEEDED: 'good',
+  FAILED: 'bad',
+  TIMED_OUT: 'bad',
+  CANCELLED: 'idle',
+};
+
+export function runCondition({ state }: { readonly state: TaskState }): Condition {
+  return { health: STATES[state], label: state.toLowerCase().replace('_', ' ') };
+}
+
+const COLUMNS: readonly TableColumn<RunView>[] = [
+  linkColumn(
+    'Run',
+    ({ id }) => id,
+    ({ id }) => href('runs', id),
+  ),
+  stateColumn(runCondition),
+  {
+    title: 'Node',
+    isOptional: true,
+    value: ({ parts }) => (parts.length > 1 ? `${parts.length} parts` : (parts[0]?.node ?? '')),
+  },
+  ageColumn(({ createdAtMs }) => createdAtMs),
+  {
+    title: 'Last output',
+    width: '40%',
+    isOptional: true,
+    value: ({ parts, state }) => {
+      const part = parts.find((one) => one.state === state);
+      return part ? resultOf(part) : '';
+    },
+  },
+];
+
+export function RunTable({ task }: { readonly task?: string }) {
+  const ofTask = task === undefined ? '' : `&task=${encodeURIComponent(task)}`;
+  const path = `/v1/runs?newest=true&limit=${RUNS_SHOWN}${ofTask}`;
+  const { value, error } = useAnswer<{ items: RunView[] }>(path, RUNS_MS);
+  if (value === null) return error ? <ErrorNotice error={error} /> : <Loading />;
+  return (
+    <>
+      <Table label="runs" rows={value.items} columns={COLUMNS} keyOf={({ id }) => id} />
+      {value.items.length === RUNS_SHOWN && (
+        <p class="muted">
+          These are the newest runs. <code>tendril task get</code> lists all.
+        </p>
+      )}
+    </>
+  );
+}

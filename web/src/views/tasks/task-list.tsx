@@ -1,0 +1,97 @@
+/** Declared tasks, their queues, and the newest runs. */
+import type { QueueView } from '../../../../src/core/kinds/queue/schema.ts';
+import { startsOf } from '../../../../src/core/kinds/task/columns.ts';
+import type { TaskView } from '../../../../src/core/kinds/task/schema.ts';
+import { ApplyButton } from '../../actions/apply-button.tsx';
+import { Command } from '../../actions/command.tsx';
+import { Age } from '../../components/age.tsx';
+import { linkColumn, stateColumn } from '../../components/columns.tsx';
+import { Columns, Facts, Page, Section } from '../../components/page.tsx';
+import { Empty } from '../../components/states.tsx';
+import { Table, type TableColumn } from '../../components/table.tsx';
+import type { Condition } from '../../state/health.ts';
+import { watched } from '../../state/live.ts';
+import { href } from '../../state/router.ts';
+import { Missing } from '../missing.tsx';
+import { RunTable, runCondition } from './run-table.tsx';
+
+export const tasks = watched<TaskView>('task');
+const queues = watched<QueueView>('queue');
+
+const TASK_COLUMNS: readonly TableColumn<TaskView>[] = [
+  linkColumn(
+    'Task',
+    ({ name }) => name,
+    ({ name }) => href('tasks', name),
+  ),
+  { ...stateColumn(lastRunCondition), title: 'Last run' },
+  { title: 'Starts', value: ({ spec }) => startsOf(spec) },
+];
+
+const QUEUE_COLUMNS: readonly TableColumn<QueueView>[] = [
+  { title: 'Queue', value: ({ name }) => name },
+  { title: 'Order', value: ({ spec }) => spec.order },
+  { title: 'Waiting', value: ({ waiting }) => waiting },
+];
+
+function lastRunCondition({ lastRun }: TaskView): Condition {
+  return lastRun ? runCondition(lastRun) : { health: 'idle', label: 'none' };
+}
+
+export function TaskList() {
+  return (
+    <Page title="Tasks" actions={<ApplyButton />}>
+      <Columns>
+        <Section title="Declared tasks">
+          <Table
+            label="tasks"
+            rows={tasks.value}
+            columns={TASK_COLUMNS}
+            keyOf={({ name }) => name}
+            empty={
+              <Empty title="No declared tasks">
+                Apply a manifest with <code>kind: Task</code>, or use <code>tendril run</code>.
+              </Empty>
+            }
+          />
+        </Section>
+        <Section title="Queues">
+          <Table
+            label="queues"
+            rows={queues.value}
+            columns={QUEUE_COLUMNS}
+            keyOf={({ name }) => name}
+            empty={<Empty title="No declared queues">Runs start in their order of arrival.</Empty>}
+          />
+        </Section>
+      </Columns>
+      <Section title="Runs">
+        <RunTable />
+      </Section>
+    </Page>
+  );
+}
+
+export function TaskPage({ name }: { readonly name: string }) {
+  const task = tasks.value.find((one) => one.name === name);
+  if (!task) return <Missing noun="task" name={name} view="tasks" />;
+  const { spec, createdAtMs } = task;
+  const facts = {
+    Starts: startsOf(spec),
+    Runtime: spec.runtime,
+    Queue: spec.queue,
+    Parts: spec.parallel,
+    Nodes: spec.select,
+    Retries: spec.retries,
+    Parameters: Object.keys(spec.parameters).join(', '),
+    Age: <Age sinceMs={createdAtMs} />,
+  };
+  return (
+    <Page title={name}>
+      <Facts facts={facts} />
+      <Section title="Runs" actions={<Command words={['task', 'get', '--task', name]} />}>
+        <RunTable task={name} />
+      </Section>
+    </Page>
+  );
+}
