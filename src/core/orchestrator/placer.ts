@@ -1,14 +1,10 @@
 /**
- * Finds places for instances. Instances with the same demand share one ranking of the candidates,
- * which is kept between rounds and only takes in what has changed.
+ * Finds places for instances.
  *
  * Invariants:
  *  B2. The same facts lead to the same choice. Ties are settled by a hash of the demand, and not by
  *      what was ranked before.
  */
-
-import { must } from '../base/assert.ts';
-import { limits } from '../base/limits.ts';
 import { ok, type Result, refused } from '../base/result.ts';
 import { release } from '../capacity/reserve.ts';
 import { mergeSummaries } from '../capacity/summaries.ts';
@@ -22,7 +18,7 @@ import { lacksRoom } from '../placement/explain.ts';
 import { evaluate } from '../placement/filter.ts';
 import { POLICIES } from '../placement/policies.ts';
 import { Ranking } from '../placement/ranking.ts';
-import { type Candidate, type Demand, needsNoMore } from '../placement/requirement.ts';
+import { needsNoMore } from '../placement/requirement.ts';
 import { checkSatisfiable } from '../placement/satisfiable.ts';
 import { refusalsOf } from '../placement/scoring.ts';
 import { Candidates } from './candidates.ts';
@@ -32,6 +28,7 @@ import { NearPlaces, type NearRequest } from './near-places.ts';
 import type { DistantChildren } from './near-uses.ts';
 import type { Observations } from './observations.ts';
 import { OWN_NODES, PlaceFinder, type Places } from './places.ts';
+import { RankingCache } from './ranking-cache.ts';
 import type { Addition, InstanceRecord } from './records.ts';
 import { nameWithOwner, type OrchestratorState } from './state.ts';
 import { VolumePlacer } from './volume-placer.ts';
@@ -47,46 +44,15 @@ export interface PlacementResult {
   readonly facts: PlacementFacts;
 }
 
-/** The number of instances of one service on each child. Children without any are missing. */
-type InstanceCounts = ReadonlyMap<string, number>;
-
-interface CachedRanking {
-  readonly ranking: Ranking;
-  /** How many of the changed candidates the ranking has taken in. */
-  changes: number;
-  /** The counts that the ranking has taken in. */
-  counts: InstanceCounts;
-  usedMs: number;
-}
-
-const NO_COUNTS: InstanceCounts = new Map();
-
-/** Copying this many candidates takes as long as scoring one. */
-const FORK_ADVANTAGE = 8;
-
-/** A ranking that was not used for this long is deleted. */
-const RANKING_KEPT_MS = 30_000;
-
 export class Placer {
   readonly #state: OrchestratorState;
   readonly #observed: Observations;
   readonly #demands: DemandCache;
   readonly #candidates: Candidates;
   readonly #near: NearPlaces;
-  /**
-   * By demand and policy. Services with a ranking of their own are part of the key. The last used
-   * ranking comes last.
-   */
-  readonly #rankings = new Map<string, CachedRanking>();
+  readonly #rankings: RankingCache;
   /** By `nameWithOwner`, for policies that depend on the number of instances. */
   readonly #counts = new Map<string, Map<string, number>>();
-  /** How many candidates were scored one by one in this round, by `nameWithOwner`. */
-  readonly #spent = new Map<string, number>();
-  /** The reasons why no candidate can take a demand, until a candidate changes. */
-  readonly #refusals = new Map<
-    string,
-    { readonly changes: number; readonly refusals: readonly RefusalView[] }
-  >();
   readonly #places = new PlaceFinder();
   readonly #volumes: VolumePlacer;
   #isRefreshed = false;
@@ -102,6 +68,7 @@ export class Placer {
     this.#observed = observed;
     this.#demands = new DemandCache(state, init.policy);
     this.#candidates = new Candidates(state, observed, this.#demands);
+    this.#rankings = new RankingCache(this.#candidates);
     this.#near = new NearPlaces(state, observed, this.#demands);
   }
 
@@ -116,8 +83,7 @@ export class Placer {
 
   #reset(): void {
     this.#candidates.reset();
-    this.#rankings.clear();
-    this.#refusals.clear();
+    this.#rankings.reset();
     this.beginRound(0);
   }
 
@@ -133,15 +99,14 @@ export class Placer {
 
   timePassed(nowMs: number): void {
     this.#candidates.timePassed(nowMs);
-    for (const [key, { usedMs }] of this.#rankings)
-      if (Math.abs(nowMs - usedMs) > RANKING_KEPT_MS) this.#rankings.delete(key);
+    this.#rankings.timePassed(nowMs);
   }
 
   beginRound(nowMs: number): void {
     this.#nowMs = nowMs;
     this.#isRefreshed = false;
     this.#counts.clear();
-    this.#spent.clear();
+    this.#rankings.beginRound(nowMs);
     this.#volumes.beginRound();
     this.#near.beginRound(nowMs);
   }
@@ -180,12 +145,10 @@ export class Placer {
     const counts = POLICIES[demanded.policy].countsInstances
       ? this.#countsOf(request.service)
       : undefined;
-    const own = counts && this.#ownRanking(request.service, demanded, counts);
-    const found = (own ?? this.#sharedRanking(demanded)).best({
-      counts: own ? undefined : counts,
-      exclude,
-    });
-    if (!found) return refused(this.#whyNot(demanded.text, { ...demanded.demand, exclude }));
+    const alike = counts ? this.#alike(request.service) : '';
+    const found = this.#rankings.best(alike, demanded, counts, exclude);
+    if (!found)
+      return refused(this.#rankings.whyNot(demanded.text, { ...demanded.demand, exclude }));
     this.#candidates.give(found.child, { instance: request.instance, demanded }, found.left);
     counts?.set(found.child, (counts.get(found.child) ?? 0) + 1);
     return ok({ child: found.child, facts: found.facts });
@@ -269,7 +232,7 @@ export class Placer {
     if (this.#isRefreshed) return;
     this.#isRefreshed = true;
     this.#candidates.refresh();
-    this.#forgetOldChanges();
+    this.#rankings.forgetOldChanges();
   }
 
   #excludedFor(
@@ -282,97 +245,6 @@ export class Placer {
     for (const { child, reason } of refusals) exclude.set(child, `refused it: ${reason}`);
     if (avoid !== null) exclude.set(avoid, 'is the place that it leaves');
     return exclude;
-  }
-
-  /**
-   * Deletes rankings that would have to score most candidates again. A new ranking costs no more.
-   */
-  #forgetOldChanges(): void {
-    const { length } = this.#candidates.changes;
-    if (length <= this.#candidates.size) return;
-    for (const [key, { changes }] of this.#rankings)
-      if (changes < length) this.#rankings.delete(key);
-    for (const ranked of this.#rankings.values()) ranked.changes = 0;
-    this.#refusals.clear();
-    this.#candidates.forgetChanges();
-  }
-
-  /** For all services with the same demand. It does not count their instances. */
-  #sharedRanking({ text, demand, policy }: PlacementDemand): Ranking {
-    const ranked =
-      this.#rankings.get(text) ?? this.#ranked(Ranking.of(demand, policy, this.#candidates.all()));
-    return this.#upToDate(text, ranked, NO_COUNTS);
-  }
-
-  /**
-   * Services with equal demands share one ranking, and score the children that already run them one
-   * by one. When this has cost as much as a private copy of the ranking, the service gets its own.
-   */
-  #ownRanking(
-    serviceKey: string,
-    demanded: PlacementDemand,
-    counts: InstanceCounts,
-  ): Ranking | null {
-    const alike = this.#alike(serviceKey);
-    const key = `${demanded.text} ${alike}`;
-    const kept = this.#rankings.get(key);
-    const isFar =
-      kept &&
-      FORK_ADVANTAGE * (this.#candidates.changes.length - kept.changes) > this.#candidates.size;
-    if (kept && !isFar) return this.#upToDate(key, kept, counts);
-    this.#rankings.delete(key);
-    const spent = (this.#spent.get(alike) ?? 0) + counts.size;
-    this.#spent.set(alike, spent);
-    if (FORK_ADVANTAGE * spent < this.#candidates.size) return null;
-    return this.#upToDate(key, this.#ranked(this.#sharedRanking(demanded).fork()), counts);
-  }
-
-  #ranked(ranking: Ranking): CachedRanking {
-    return {
-      ranking,
-      changes: this.#candidates.changes.length,
-      counts: NO_COUNTS,
-      usedMs: this.#nowMs,
-    };
-  }
-
-  #upToDate(key: string, ranked: CachedRanking, counts: InstanceCounts): Ranking {
-    const { changes } = this.#candidates;
-    if (ranked.counts !== counts) {
-      for (const name of ranked.counts.keys())
-        if (!counts.has(name)) this.#bringUpToDate(ranked.ranking, name, counts);
-      for (const [name, count] of counts)
-        if (ranked.counts.get(name) !== count) this.#bringUpToDate(ranked.ranking, name, counts);
-      ranked.counts = counts;
-    }
-    for (; ranked.changes < changes.length; ranked.changes += 1)
-      this.#bringUpToDate(ranked.ranking, must(changes[ranked.changes], 'a change'), counts);
-    ranked.usedMs = this.#nowMs;
-    this.#rankings.delete(key);
-    this.#rankings.set(key, ranked);
-    const [oldest] = this.#rankings.keys();
-    if (oldest !== undefined && this.#rankings.size > limits.placementRankings)
-      this.#rankings.delete(oldest);
-    return ranked.ranking;
-  }
-
-  #bringUpToDate(ranking: Ranking, child: string, counts: InstanceCounts): void {
-    const candidate = this.#candidates.get(child);
-    if (candidate) ranking.update(counted(candidate, counts));
-    else ranking.remove(child);
-  }
-
-  #whyNot(key: string, demand: Demand): readonly RefusalView[] {
-    const known = this.#refusals.get(key);
-    const changes = this.#candidates.changes.length;
-    if (demand.exclude.size === 0 && known?.changes === changes) return known.refusals;
-    const refusals = refusalsOf(demand, [...this.#candidates.all()]);
-    if (demand.exclude.size > 0) return refusals;
-    this.#refusals.set(key, { changes, refusals });
-    const [oldest] = this.#refusals.keys();
-    if (oldest !== undefined && this.#refusals.size > limits.placementRankings)
-      this.#refusals.delete(oldest);
-    return refusals;
   }
 
   #alike(serviceKey: string): string {
@@ -392,9 +264,4 @@ export class Placer {
     this.#counts.set(alike, counts);
     return counts;
   }
-}
-
-function counted(candidate: Candidate, counts: InstanceCounts): Candidate {
-  const instancesOfService = counts.get(candidate.name) ?? 0;
-  return instancesOfService === 0 ? candidate : { ...candidate, instancesOfService };
 }
