@@ -46,6 +46,7 @@ import { operationRoutes } from './routes/operations.ts';
 import { poolRoutes } from './routes/pool.ts';
 import { prometheusRoutes } from './routes/prometheus.ts';
 import { readingRoutes } from './routes/readings.ts';
+import { rebalanceRoute } from './routes/rebalance.ts';
 import { replicaRoutes } from './routes/replicas.ts';
 import { resourceRoutes } from './routes/resources.ts';
 import { runRoutes } from './routes/runs.ts';
@@ -158,6 +159,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
   resolveRoute(routes, context);
   applyRoutes(routes, context);
   instanceRoutes(routes, context);
+  rebalanceRoute(routes, context);
   debugRoutes(routes, context);
   topRoute(routes, context);
   readingRoutes(routes, context);

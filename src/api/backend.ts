@@ -11,6 +11,7 @@ import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { ObjectView } from '../core/model/object.ts';
 import type { OperationView } from '../core/model/operation.ts';
 import type { ReadingSubject, ReadingsView } from '../core/model/readings-view.ts';
+import type { RebalancePlan, RebalanceRequest } from '../core/model/rebalance.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { RunSelection, RunView } from '../core/model/run-view.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/self-organising.ts';
@@ -96,6 +97,8 @@ export interface Backend {
   decisions(limit: number, after?: number): readonly DecisionRecord[];
   decision(number: number): DecisionRecord | null;
   verifyDecisions(): ChainVerdict;
+  /** Moves nothing. */
+  planRebalance(request: RebalanceRequest): Promise<Result<RebalancePlan, RequestRefusal>>;
   /** Called after each change until the returned function is called. */
   subscribe(listener: (change: ViewChange) => void): () => void;
   /** The answer that needs no entry of the log. Null: the request goes to the log. */

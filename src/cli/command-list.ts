@@ -197,6 +197,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/migrate.ts'),
   },
   {
+    name: 'rebalance',
+    group: 'Change:',
+    summary: 'move instances to better places, such as new nodes',
+    load: () => import('./commands/rebalance.ts'),
+  },
+  {
     name: 'node',
     group: 'Nodes and clusters:',
     summary: 'list, label, cordon, drain, promote, demote and remove nodes',

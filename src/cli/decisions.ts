@@ -1,11 +1,16 @@
 /** Formats decision records: as a table, or one record with its candidates. */
-import type { CandidateFacts, ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
+import type {
+  CandidateFacts,
+  ChainVerdict,
+  DecisionRecord,
+  PlacementFacts,
+} from '../core/model/decisions.ts';
 import { readableBytes, readableCpu, readablePercent } from './output/amounts.ts';
 import { type CellContext, type Column, gridOf } from './output/columns.ts';
 import { type Field, formatFields } from './output/fields.ts';
 import { formatTable } from './output/table.ts';
 import { printable } from './shell.ts';
-import { CAUSES, othersOf, whyOf } from './texts/decisions.ts';
+import { CAUSES, othersOf, policyOf, whyOf } from './texts/decisions.ts';
 
 /** In UTC, to compare records of different machines. */
 function timeOf(ms: number): string {
@@ -21,7 +26,7 @@ const columns: readonly Column<DecisionRecord>[] = [
   { head: 'TERM', cell: ({ term }) => String(term) },
   { head: 'VOTES', cell: ({ votes }) => String(votes.length) },
   { head: 'LEADER', wide: true, cell: ({ leader }) => leader },
-  { head: 'POLICY', wide: true, cell: ({ seen }) => seen?.policy ?? '' },
+  { head: 'POLICY', wide: true, cell: ({ seen }) => policyOf(seen) },
   { head: 'REPLACES', wide: true, cell: ({ replaces }) => replaces ?? '' },
   { head: 'HASH', wide: true, cell: ({ hash }) => hash.slice(0, 16) },
 ];
@@ -56,16 +61,22 @@ export function formatDecision(record: DecisionRecord, context: CellContext): st
     : head;
 }
 
-const candidateColumns = ({ choice }: DecisionRecord): readonly Column<CandidateFacts>[] => [
+const candidateColumns = ({ choice, seen }: DecisionRecord): readonly Column<CandidateFacts>[] => [
   {
     head: 'CANDIDATE',
     cell: ({ name }) => (name === choice ? { text: name, tone: 'place' } : name),
   },
+  ...(seen?.module?.scores.length ? [moduleColumn(seen)] : []),
   { head: 'SCORE', cell: ({ score }) => score.toFixed(3) },
   { head: 'LOAD WITH IT', cell: ({ load }) => readablePercent(load) },
   { head: 'CPU FREE', cell: ({ cpuMilli }) => readableCpu(cpuMilli) },
   { head: 'MEMORY FREE', cell: ({ memoryBytes }) => readableBytes(memoryBytes) },
 ];
+
+function moduleColumn({ candidates, module }: PlacementFacts): Column<CandidateFacts> {
+  const scoreOf = (candidate: CandidateFacts) => module?.scores[candidates.indexOf(candidate)] ?? 0;
+  return { head: 'MODULE', cell: (candidate) => String(Number(scoreOf(candidate).toPrecision(6))) };
+}
 
 export function formatVerdict(
   { records, anchor, tip, problem }: ChainVerdict,

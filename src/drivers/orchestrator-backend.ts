@@ -13,6 +13,7 @@ import type { TokenRecord } from '../core/model/membership.ts';
 import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { OperationView } from '../core/model/operation.ts';
 import type { ReadingSubject, ReadingsView } from '../core/model/readings-view.ts';
+import type { RebalancePlan, RebalanceRequest } from '../core/model/rebalance.ts';
 import type { GroupView } from '../core/model/replicas.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { RunSelection, RunView } from '../core/model/run-view.ts';
@@ -39,6 +40,7 @@ import { childView, instanceView, tokenViews } from '../core/orchestrator/views.
 import { volumeViews } from '../core/orchestrator/volume-requests.ts';
 import { runViews } from '../core/tasks/run-views.ts';
 import { chooseDestination } from '../core/users/choose-destination.ts';
+import type { PolicyModule } from '../ports/policy-module.ts';
 import type { LogQuery } from '../ports/runtime.ts';
 import { locateUser, type UserPositions } from '../ports/user-positions.ts';
 import { InstanceOutputs, type InstanceOutputsComponents } from './instance-outputs.ts';
@@ -59,6 +61,7 @@ export interface BackendComponents
   readonly metrics: () => Promise<string>;
   /** Null if the operator gave no file. */
   readonly positions: UserPositions | null;
+  readonly policyModule?: PolicyModule | null;
   /** Null for a root. */
   readonly parentUrl: () => string | null;
   /** Null if the orchestrator does not know its replicas. */
@@ -301,6 +304,12 @@ export class OrchestratorBackend {
 
   verifyDecisions(): ChainVerdict {
     return this.#state.decisions.verify(this.#state.firstEpoch);
+  }
+
+  async planRebalance(request: RebalanceRequest): Promise<Result<RebalancePlan, RequestRefusal>> {
+    const { clock, driver, policyModule = null } = this.#components;
+    const { makeRebalancePlan } = await import('./rebalance.ts');
+    return makeRebalancePlan({ clock, core: driver.core, policyModule }, request);
   }
 
   subscribe(listener: (change: ViewChange) => void): () => void {

@@ -20,6 +20,7 @@ import type { Verdict } from '../core/swim/contract.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log, LogEntry } from '../ports/log.ts';
 import type { Logger } from '../ports/logger.ts';
+import type { PolicyModule } from '../ports/policy-module.ts';
 import type { Downlink } from '../ports/uplink.ts';
 import { closeAll } from './close-all.ts';
 import { ParentLink, type ParentLinkComponents } from './parent-link.ts';
@@ -47,6 +48,8 @@ export interface OrchestratorDriverComponents {
   };
   /** Missing in simulations without alerts. */
   readonly webhooks?: Pick<WebhookCaller, 'call' | 'close'>;
+  /** Needed if the core `hasPolicyModule`. */
+  readonly policyModule?: PolicyModule | null | undefined;
   /** In a formed cluster: the core vouches for a member whose gossip does not arrive (ADR 0026). */
   readonly onVouched?: (member: string, isAlive: boolean) => void;
   /** Stores the output files of a task, and then calls `outputsFetched`. */
@@ -329,6 +332,11 @@ export class OrchestratorDriver {
           break;
         case 'callWebhook':
           void this.#components.webhooks?.call(effect).then((answer) => this.#take(answer));
+          break;
+        case 'askPolicyModule':
+          void this.#components.policyModule
+            ?.ask(effect.question)
+            .then((answer) => this.#take({ type: 'policyModuleAnswered', answer }));
           break;
         case 'fetchOutputs':
           this.#components.onOutputs?.(effect.child, effect.report);

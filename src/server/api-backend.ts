@@ -8,6 +8,7 @@ import type { ChildStreams } from '../drivers/child-streams.ts';
 import { OrchestratorBackend } from '../drivers/orchestrator-backend.ts';
 import type { OrchestratorDriver } from '../drivers/orchestrator-driver.ts';
 import type { Clock } from '../ports/clock.ts';
+import type { PolicyModule } from '../ports/policy-module.ts';
 import type { UserPositions } from '../ports/user-positions.ts';
 import type { ArtifactService } from './artifact-service.ts';
 import { deleteChildVolume } from './child-volume.ts';
@@ -36,6 +37,7 @@ export interface ApiBackendComponents {
   readonly published: Pick<PublishedServices, 'uses'>;
   /** Null if the operator gave no file. */
   readonly positions: UserPositions | null;
+  readonly policyModule: PolicyModule | null;
 }
 
 export function createBackend(
@@ -58,6 +60,7 @@ export function createBackend(
   const backend: OrchestratorBackend = new OrchestratorBackend(
     {
       ...{ artifacts, driver, clock, scheduleProblem, positions },
+      policyModule: components.policyModule,
       dialChild: (child) => dialChild(components, child),
       readLogs: (connection, instance, options, node) =>
         readInstanceLogs(clock, connection, instance, options, node),

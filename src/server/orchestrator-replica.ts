@@ -25,6 +25,7 @@ import { sha256 } from '../drivers/sha256.ts';
 import { WebhookCaller } from '../drivers/webhook-caller.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
+import type { PolicyModule } from '../ports/policy-module.ts';
 import type { Store } from '../ports/store.ts';
 import type { UserPositions } from '../ports/user-positions.ts';
 import { createGroup } from './create-group.ts';
@@ -43,6 +44,7 @@ export interface OrchestratorReplicaComponents {
   readonly identity: ReplicaIdentity;
   /** Where users are. Null if the operator gave no file. */
   readonly positions: UserPositions | null;
+  readonly policyModule: PolicyModule | null;
 }
 
 export interface OrchestratorReplicaInit {
@@ -69,7 +71,7 @@ export async function createReplica(
   components: OrchestratorReplicaComponents,
   init: OrchestratorReplicaInit,
 ): Promise<OrchestratorReplica> {
-  const { clock, logger } = components;
+  const { clock, logger, policyModule } = components;
   const { profile, onFailure } = init;
   const events = new ReplicaEvents();
   const eventFile = new EventFile(init.directory, () => core.eventsAfter(0));
@@ -83,7 +85,7 @@ export async function createReplica(
   const sealer = new ChildSealer();
   const driver = new OrchestratorDriver(
     {
-      ...{ clock, logger, log: group.log, group: group.log, onFailure },
+      ...{ clock, logger, policyModule, log: group.log, group: group.log, onFailure },
       downlink: new SealingDownlink({
         downlink: localDownlink ? new CombinedDownlink([localDownlink, downlink]) : downlink,
         logger,
@@ -147,6 +149,7 @@ function createCore(
     random: systemRandom,
     labels: profile.labels,
     policy: profile.policy,
+    hasPolicyModule: profile.policyModule !== undefined,
     entriesPerSnapshot: limits.logEntriesPerSnapshot,
     hash: sha256,
     nextStart,

@@ -3,6 +3,7 @@
  * in a file of its own, and one more line in the list.
  */
 import { randomBytes } from 'node:crypto';
+import type { PolicyFile } from '../adapters/native/policy-file.ts';
 import { serverNames } from '../adapters/tls/server-names.ts';
 import type { PositionsFile } from '../adapters/user-positions/positions-file.ts';
 import { ChildStreams } from '../drivers/child-streams.ts';
@@ -45,10 +46,11 @@ export async function startOrchestrator(
   const identity = await openIdentity(store, settings, init.startedAtMs);
   const common = { clock, store, logger: quietLogger(logger, clock), identity };
   const positions = await createUserPositions(common, profile);
-  const replica = await createReplica({ ...common, positions }, init);
+  const policyModule = await createPolicyModule(common, profile);
+  const replica = await createReplica({ ...common, policyModule, positions }, init);
   const { driver, group, localDownlink } = replica;
   const shared = {
-    ...{ ...common, ...replica, positions },
+    ...{ ...common, ...replica, policyModule, positions },
     rejections: new RejectionLog(clock, common.logger),
     streams: new ChildStreams({
       clock,
@@ -86,6 +88,7 @@ export async function startOrchestrator(
     port.connections, // they end last: the others still answer over them while they stop
     parent,
     positions ?? {},
+    policyModule ?? {},
     api,
     replica, // reads the log
     port, // opens after that: before, no token and no child would be known
@@ -116,6 +119,16 @@ async function createUserPositions(
   if (userPositions === undefined) return null;
   const { PositionsFile } = await import('../adapters/user-positions/positions-file.ts');
   return new PositionsFile(components, userPositions);
+}
+
+/** Null if the operator gave no file. */
+async function createPolicyModule(
+  components: Pick<NodeComponents, 'clock' | 'logger'>,
+  { policyModule }: Profile,
+): Promise<PolicyFile | null> {
+  if (policyModule === undefined) return null;
+  const { PolicyFile } = await import('../adapters/native/policy-file.ts');
+  return new PolicyFile(components, policyModule);
 }
 
 function openIdentity(

@@ -67,6 +67,8 @@ const profileSchema = z.object({
   /** A file with the positions of users. Its absolute path. */
   userPositions: z.optional(z.string()),
   policy: z.enum(PLACEMENT_POLICIES),
+  /** The absolute path of the operator's policy module. */
+  policyModule: z.optional(z.string()),
   labels: labelsSchema,
   position: z.optional(positionSchema),
   /** A file with the position of a machine that moves. */

@@ -43,6 +43,7 @@ export interface UpFlags extends LogFlags, DnsFlags {
   readonly broker?: string;
   readonly userPositions?: string;
   readonly policy?: string;
+  readonly policyModule?: string | false;
   readonly label?: string[];
   readonly position?: string;
   readonly positionFrom?: string;
@@ -147,6 +148,8 @@ function addMachineFlags(command: Command): void {
       '--policy <POLICY>',
       `default placement policy: ${PLACEMENT_POLICIES.join(', ')} (default: spread)`,
     )
+    .option('--policy-module <FILE>', 'your own scheduler, in JavaScript (see docs/scheduling.md)')
+    .option('--no-policy-module', 'use no policy module any more')
     .option('--label <KEY=VALUE...>', 'labels of the node, for placement')
     .option('--position <LAT,LON>', 'position of the machine, in degrees')
     .option('--position-from <FILE>', 'the same from a file, again after each change: it moves')
@@ -215,6 +218,7 @@ export function parseFlags(
     policy: ifGiven(flags.policy, (text) =>
       oneOf<PlacementPolicyName>(PLACEMENT_POLICIES, text, '--policy'),
     ),
+    policyModule: ifGiven(flags.policyModule, (file) => (file === false ? null : resolve(file))),
     labels: ifGiven(flags.label, parseLabels),
     position: ifGiven(flags.position, readPosition),
     positionFrom: ifGiven(flags.positionFrom, (file) => resolve(file)),

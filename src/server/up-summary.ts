@@ -33,6 +33,7 @@ export function describeNode({
     lines.push(`  ${name} is up: a ${role} of ${parent?.name} at ${parent?.url}.`);
   }
   lines.push(`  data        ${directory}`);
+  if (api && profile.policyModule) lines.push(`  scheduler   ${profile.policyModule}`);
   const available = runtimes.filter((runtime) => runtime.available);
   if (available.length > 0) {
     lines.push(`  runs        ${available.map((runtime) => runtime.name).join(', ')}`);

@@ -49,6 +49,8 @@ export interface UpOptions {
   /** Only for an orchestrator: a file with the positions of users. */
   readonly userPositions?: string | undefined;
   readonly policy?: PlacementPolicyName | undefined;
+  /** Only for an orchestrator: the file of a policy module. Null: it has none any more. */
+  readonly policyModule?: string | null | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly position?: Position | undefined;
   readonly positionFrom?: string | undefined;
@@ -80,11 +82,14 @@ export async function updateProfile(
     allowLargeHeap();
   }
   checkLog(options, orchestrates);
-  if (!orchestrates && (options.dns || options.userPositions !== undefined))
+  if (!orchestrates && (options.dns || options.userPositions || options.policyModule))
     throw new CodedError(
       'invalid_request',
-      '--dns, --dns-zone and --user-positions are for orchestrators, and this node is a worker',
+      '--dns, --dns-zone, --user-positions and --policy-module are for orchestrators, and this node is a worker',
     );
+  // A module that has broken since the last start must not keep the orchestrator from starting.
+  if (options.policyModule && options.policyModule !== stored?.policyModule)
+    await (await import('./policy-module.ts')).checkPolicyModule(components, options.policyModule);
   const isReplica = options.join !== undefined && orchestrates;
   if (isReplica && stored && !stored.group)
     throw new CodedError(
@@ -178,6 +183,10 @@ function mergeSettings(
     ...optional('broker', options.broker ?? stored?.broker),
     ...optional('dns', settleDns(options.dns, stored?.dns)),
     ...optional('userPositions', options.userPositions ?? stored?.userPositions),
+    ...optional(
+      'policyModule',
+      options.policyModule === null ? undefined : (options.policyModule ?? stored?.policyModule),
+    ),
     ...optional('position', options.position ?? stored?.position),
     ...optional(
       'positionFrom',

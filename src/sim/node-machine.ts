@@ -23,6 +23,7 @@ import { SimulatedHostPorts } from './host-ports.ts';
 import { Machine, type MachineComponents } from './kernel/machine.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';
 import { type LogObserver, observedLog } from './observed-log.ts';
+import { simulatedPolicyModule } from './policy-module.ts';
 import { type Host, SimulatedHttpProbe, SimulatedRuntime } from './runtime.ts';
 import type { UplinkNetwork } from './uplink-network.ts';
 
@@ -185,9 +186,11 @@ export class OrchestratorMachine extends TreeMachine {
   }
 
   protected async run(lifetime: ProcessLifetime): Promise<void> {
+    const clock = this.clock.of(lifetime);
     const driver = new OrchestratorDriver(
       {
-        clock: this.clock.of(lifetime),
+        clock,
+        policyModule: simulatedPolicyModule(clock, this.#init.random),
         log: observedLog(new MemoryLog(this.disk), this.#observer),
         downlink: this.network.downlink(this.name, lifetime),
         parent: this.parentLink(lifetime),

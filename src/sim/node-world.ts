@@ -11,6 +11,8 @@ import { UplinkNetwork } from './uplink-network.ts';
 const START_MS = Date.UTC(2026, 0, 1);
 
 export interface NodeWorldKnobs extends WorldKnobs {
+  /** Whether each orchestrator has a policy module. */
+  readonly hasPolicyModule?: true;
   /** A silent connection ends after this time, or after up to half as long again. */
   readonly keepAliveMs: number;
   /** The longest time that an instance takes to start. */

@@ -11,6 +11,7 @@ import { serviceKind } from '../../core/kinds/service/kind.ts';
 import type { ChainVerdict, DecisionRecord } from '../../core/model/decisions.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { NodeUsageView } from '../../core/model/node-use.ts';
+import type { RebalancePlan } from '../../core/model/rebalance.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
 import type { RunSelection } from '../../core/model/run-view.ts';
 import type { SecretCipher } from '../../core/model/secrets.ts';
@@ -165,6 +166,8 @@ export class MemoryBackend implements Backend {
       : this.records.filter(({ number }) => number > after).slice(0, limit);
   decision = (wanted: number) => this.records.find(({ number }) => number === wanted) ?? null;
   verifyDecisions = () => this.verdict;
+  rebalancePlan: RebalancePlan = { moves: [], skipped: [], end: 'balanced' };
+  planRebalance = async () => ok(this.rebalancePlan);
 
   subscribe(listener: (change: ViewChange) => void): () => void {
     this.#listeners.add(listener);

@@ -33,6 +33,11 @@ import { type LogOptions, logsPath } from '../../core/model/log-options.ts';
 import type { ChildKind } from '../../core/model/membership.ts';
 import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/node-use.ts';
 import { type OperationView, operationViewSchema } from '../../core/model/operation.ts';
+import {
+  type RebalancePlan,
+  type RebalanceRequest,
+  rebalancePlanSchema,
+} from '../../core/model/rebalance.ts';
 import { type GroupView, groupViewSchema, type ReplicaRole } from '../../core/model/replicas.ts';
 import { type ServiceUsersView, serviceUsersViewSchema } from '../../core/model/self-organising.ts';
 import type { TokenRole } from '../../core/model/token.ts';
@@ -186,6 +191,14 @@ export class ApiClient {
       `/v1/instances/${encodeURIComponent(id)}/migrate`,
       target,
     );
+  }
+
+  rebalance(
+    request: RebalanceRequest,
+    options: { readonly dryRun: boolean },
+  ): Promise<RebalancePlan> {
+    const path = options.dryRun ? '/v1/rebalance?dryRun=true' : '/v1/rebalance';
+    return this.#write(rebalancePlanSchema, 'POST', path, request);
   }
 
   /** What the instance writes, as it wrote it. */

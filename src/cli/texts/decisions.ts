@@ -28,7 +28,22 @@ const REJECTIONS: Readonly<Record<RejectionReason, string>> = {
   unsuitable: 'that do not meet the requirements',
 };
 
-export function whyOf(
+/** What has ranked the candidates. */
+export function policyOf(seen: PlacementFacts | null): string {
+  return seen?.module?.effect === 'ranked' ? 'module' : (seen?.policy ?? '');
+}
+
+export function whyOf(record: DecisionRecord, seen: PlacementFacts): string {
+  const { candidates, module, others, policy } = seen;
+  if (module?.effect === 'failed') return `${whyByPolicy(record, seen)}; the policy module failed`;
+  if (module?.effect !== 'ranked') return whyByPolicy(record, seen);
+  const able = candidates.length + others;
+  if (able === 1) return 'the only candidate that the policy module accepts';
+  const tie = module.scores[0] === module.scores[1] ? `, then by ${policy}` : '';
+  return `the best of ${able} candidates by the policy module${tie}`;
+}
+
+function whyByPolicy(
   { choice }: DecisionRecord,
   { policy, candidates, others }: PlacementFacts,
 ): string {
@@ -42,11 +57,12 @@ export function whyOf(
   return `the best of ${able} suitable candidates by policy ${policy}${tie}`;
 }
 
-export function othersOf({ others, rejected }: PlacementFacts): string {
+export function othersOf({ module, others, rejected }: PlacementFacts): string {
   const byCount = Object.entries(rejected).sort(([, a], [, b]) => b - a);
   const parts = byCount.map(
     ([reason, count]) => `${count} ${REJECTIONS[reason as RejectionReason] ?? reason}`,
   );
+  if (module?.excluded) parts.unshift(`${module.excluded} by the policy module`);
   return [
     ...(others > 0 ? [`${others} more were suitable.\n`] : []),
     ...(parts.length > 0 ? [`Rejected: ${parts.join(', ')}.\n`] : []),

@@ -15,6 +15,7 @@ import { etcdLimits } from './etcd-limits.ts';
 import { formationLimits } from './formation-limits.ts';
 import { gossipLimits } from './gossip-limits.ts';
 import { logLimits } from './log-limits.ts';
+import { placementLimits } from './placement-limits.ts';
 import { readingLimits } from './reading-limits.ts';
 import { taskLimits } from './task-limits.ts';
 import { upgradeLimits } from './upgrade-limits.ts';
@@ -233,6 +234,7 @@ export const limits = {
    * memory: each ranking has one item for every child.
    */
   placementRankings: 16,
+  ...placementLimits,
   /**
    * Results of requests that an orchestrator remembers, for clients that repeat a request after a
    * lost answer. Protects its memory and the size of its snapshots.

@@ -49,6 +49,16 @@ const seenCandidateSchema = z.strictObject({
 
 export type CandidateFacts = z.output<typeof seenCandidateSchema>;
 
+const moduleFactsSchema = z.strictObject({
+  /** `narrowed`: the service has a policy of its own. `failed`: the module gave no scores. */
+  effect: z.enum(['ranked', 'narrowed', 'failed']),
+  /** In the order of `candidates`. */
+  scores: z.array(z.number()),
+  /** The number of possible candidates that the module has excluded. */
+  excluded: z.int(),
+});
+export type ModuleFacts = z.output<typeof moduleFactsSchema>;
+
 export const seenSchema = z.strictObject({
   policy: z.enum(PLACEMENT_POLICIES),
   /** The best candidates first, at most `limits.decisionCandidates`. */
@@ -57,6 +67,8 @@ export const seenSchema = z.strictObject({
   others: z.int(),
   /** The number of candidates that were not possible, by reason. */
   rejected: z.partialRecord(z.enum(REJECTIONS), z.int()),
+  /** Only if the orchestrator has a policy module, and the instance had a choice of places. */
+  module: z.optional(moduleFactsSchema),
 });
 /** The facts on which a decision was based. */
 export type PlacementFacts = z.output<typeof seenSchema>;

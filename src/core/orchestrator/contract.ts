@@ -4,6 +4,7 @@ import type { Formation } from '../model/formation.ts';
 import type { Leadership } from '../model/leadership.ts';
 import type { DesiredMessage, DownMessage, UpMessage } from '../model/messages.ts';
 import type { PeerReport } from '../model/peer-report.ts';
+import type { PolicyAnswer, PolicyQuestion } from '../model/policy-module.ts';
 import type { PortFailure } from '../model/publish.ts';
 import type { LeadershipMode, ReplicaRecord } from '../model/replicas.ts';
 import type { ClientRequest } from '../model/requests.ts';
@@ -52,6 +53,8 @@ export type OrchestratorInput =
       readonly upTo: number;
       readonly problem: string | null;
     }
+  /** Answers `askPolicyModule`, once for each question. */
+  | { readonly type: 'policyModuleAnswered'; readonly answer: PolicyAnswer }
   /** Answers `fetchOutputs`. The report has failed if the files cannot be stored. */
   | { readonly type: 'outputsFetched'; readonly child: string; readonly report: TaskReport }
   /** The names of the replicas that vote now. Their desired roles are in the state. */
@@ -90,6 +93,7 @@ export type OrchestratorEffect =
       readonly to: string;
       readonly body: string;
     }
+  | { readonly type: 'askPolicyModule'; readonly question: PolicyQuestion }
   /** A task has output files. Its result counts when a majority of the voters has them on disk. */
   | { readonly type: 'fetchOutputs'; readonly child: string; readonly report: TaskReport }
   /** In gossip, the node of this replica says whether another member is alive. */
@@ -105,6 +109,8 @@ export interface OrchestratorInit {
   readonly random: Random;
   /** For services that name no policy. */
   readonly policy: PlacementPolicyName;
+  /** Whether the driver answers `askPolicyModule` (ADR 0040). */
+  readonly hasPolicyModule?: boolean | undefined;
   readonly entriesPerSnapshot: number;
   /** For decision records. */
   readonly hash: Hash;

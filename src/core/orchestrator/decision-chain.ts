@@ -18,6 +18,7 @@ import type {
   ChainLink,
   ChainVerdict,
   DecisionRecord,
+  ModuleFacts,
   PlacementFacts,
 } from '../model/decisions.ts';
 
@@ -184,6 +185,8 @@ type CanonicalRecord = readonly [
         ])[],
         others: number,
         rejected: readonly (readonly [reason: string, count: number])[],
+        // At most one, so that records without a module keep their hashes.
+        ...module: (readonly [effect: ModuleFacts['effect'], scores: number[], excluded: number])[],
       ]
     | null,
   choice: string,
@@ -218,6 +221,9 @@ function canonicalText(record: Content, number: number, before: string): string 
       ]),
       seen.others,
       Object.entries(seen.rejected).sort(([a], [b]) => (a < b ? -1 : 1)),
+      ...(seen.module
+        ? [[seen.module.effect, seen.module.scores, seen.module.excluded] as const]
+        : []),
     ],
     record.choice,
     record.term,
@@ -262,7 +268,7 @@ function recordOf({ text, hash }: SealedRecord): DecisionRecord {
   };
 }
 
-function seenOf([policy, candidates, others, rejected]: NonNullable<
+function seenOf([policy, candidates, others, rejected, module]: NonNullable<
   CanonicalRecord[7]
 >): PlacementFacts {
   return {
@@ -276,5 +282,6 @@ function seenOf([policy, candidates, others, rejected]: NonNullable<
     })),
     others,
     rejected: Object.fromEntries(rejected),
+    ...(module && { module: { effect: module[0], scores: module[1], excluded: module[2] } }),
   };
 }

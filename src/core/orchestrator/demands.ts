@@ -6,6 +6,8 @@ import type { OrchestratorState } from './state.ts';
 
 export interface PlacementDemand {
   readonly policy: PlacementPolicyName;
+  /** Whether the service or the instance needs this policy. If not, it is the default. */
+  readonly isOwnPolicy: boolean;
   /** The same for all services with equal demands. Ties are settled by it (B2). */
   readonly text: string;
   readonly demand: Demand;
@@ -34,10 +36,12 @@ export class DemandCache {
     const isLasting = !place.target && near === null && spec.placement.node === undefined;
     const known = isLasting ? this.#known.get(spec) : undefined;
     if (known) return known;
-    const policy = near ? 'nearest' : (spec.placement.policy ?? this.#defaultPolicy);
+    const ownPolicy = near ? 'nearest' : spec.placement.policy;
+    const policy = ownPolicy ?? this.#defaultPolicy;
     const demand = demandOf(this.requirementOf(spec, place));
     const text = `${policy} ${JSON.stringify({ ...demand, exclude: undefined, constraints: undefined })}`;
-    const demanded = { policy, text, demand: { ...demand, tieBreaker: text } };
+    const isOwnPolicy = ownPolicy !== undefined;
+    const demanded = { policy, isOwnPolicy, text, demand: { ...demand, tieBreaker: text } };
     if (isLasting) this.#known.set(spec, demanded);
     return demanded;
   }

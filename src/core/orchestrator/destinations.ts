@@ -2,7 +2,6 @@
  * Where users of a service can be sent: its ready instances, and for an instance of a cluster the
  * cells of the cluster's grid.
  */
-import { enclose } from '../capacity/geo.ts';
 import { gridOf } from '../capacity/grid.ts';
 import type { Endpoint, InstanceReport } from '../model/messages.ts';
 import type {
@@ -12,6 +11,7 @@ import type {
   InstanceUsage,
 } from '../model/self-organising.ts';
 import type { Position, ServiceSpec } from '../model/service.ts';
+import { centreOf } from '../placement/policy-question.ts';
 import type { Observations } from './observations.ts';
 import type { InstanceRecord } from './records.ts';
 import type { OrchestratorState } from './state.ts';
@@ -120,13 +120,7 @@ export function positionOfInstance(
   { child }: Pick<InstanceRecord, 'child'>,
   observations: Observations,
 ): Position | null {
-  const groups = observations.children.get(child ?? '')?.summary?.groups ?? [];
-  const circles = groups.flatMap(({ points, position, radiusKm }) =>
-    position
-      ? { position, radiusKm, weight: points.reduce((sum, { count }) => sum + count, 0) }
-      : [],
-  );
-  return circles.length > 0 ? enclose(circles).position : null;
+  return centreOf(observations.children.get(child ?? '')?.summary?.groups ?? []);
 }
 
 /** The grid of an instance. Null if its machine has no position, or reports no usage. */

@@ -24,6 +24,10 @@ export class GroupFeatures {
     return this.#common().some((feature) => !this.#announced.includes(feature));
   }
 
+  has(feature: Feature): boolean {
+    return this.#common().includes(feature);
+  }
+
   #common(): readonly Feature[] {
     const { init, state } = this.#context;
     const others = [...state.replicas.values()].filter(({ id }) => id !== init.replica?.id);

@@ -137,6 +137,11 @@ export class NearPlaces {
     return distant.ok && distant.value.size === 0;
   }
 
+  /** Whether the service uses another one with `near`, or is used so. */
+  isBound(service: ServiceRecord): boolean {
+    return this.#users.has(service.key) || this.#usedServices().has(nameWithOwner(service));
+  }
+
   /** An instance that takes the place of another one stays near its users. */
   #nearUsers(
     spec: ServiceSpec,

@@ -29,6 +29,7 @@ import { withFeatures } from '../model/features.ts';
 import type { Leadership } from '../model/leadership.ts';
 import type { DesiredMessage } from '../model/messages.ts';
 import type { PeerReport } from '../model/peer-report.ts';
+import type { RebalanceRequest } from '../model/rebalance.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../model/self-organising.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import type { EventView, RefusalView } from '../model/views.ts';
@@ -45,6 +46,8 @@ import { DecisionRounds } from './decision-rounds.ts';
 import { FormationRounds } from './formation-rounds.ts';
 import { GroupFeatures } from './group-features.ts';
 import type { LeadershipRole } from './leadership-role.ts';
+import { ModulePlacer } from './module-placer.ts';
+import { type RebalanceSurvey, surveyForRebalance } from './movable-instances.ts';
 import { OnDemandRole } from './on-demand-role.ts';
 import { ParentSession } from './parent-session.ts';
 import { Placer } from './placer.ts';
@@ -92,7 +95,8 @@ export class Orchestrator {
     const context = new OrchestratorContext(init);
     this.#context = context;
     this.#features = new GroupFeatures(context);
-    this.#placer = new Placer(context.state, context.observations, init);
+    const module = init.hasPolicyModule ? new ModulePlacer(context) : null;
+    this.#placer = new Placer(context.state, context.observations, init, module);
     this.#placer.subscribeTo(context.feed);
     this.#queue = new ReconcileQueue(context, this.#placer);
     this.#proposals = new ProposalTracker(context);
@@ -212,6 +216,10 @@ export class Orchestrator {
     return possible.ok ? [] : possible.error;
   }
 
+  surveyForRebalance(request: RebalanceRequest, nowMs: number): RebalanceSurvey {
+    return surveyForRebalance(this.#context, this.#placer, request, nowMs);
+  }
+
   eventsAfter(sequence: number): readonly EventView[] {
     return this.#context.eventsAfter(sequence);
   }
@@ -269,6 +277,9 @@ export class Orchestrator {
         return;
       case 'webhookAnswered':
         this.#alertRounds.webhooks.answered(input);
+        return;
+      case 'policyModuleAnswered':
+        this.#placer.module?.scores.answered(input.answer);
         return;
       case 'outputsFetched':
         this.#taskRounds.sessions.outputsFetched(input.child, input.report);

@@ -17,19 +17,20 @@ import type { RefusalView } from '../model/views.ts';
 import { lacksRoom } from '../placement/explain.ts';
 import { evaluate } from '../placement/filter.ts';
 import { POLICIES } from '../placement/policies.ts';
-import { Ranking } from '../placement/ranking.ts';
-import { needsNoMore } from '../placement/requirement.ts';
+import { type RankedChoice, Ranking } from '../placement/ranking.ts';
+import { type Candidate, needsNoMore } from '../placement/requirement.ts';
 import { checkSatisfiable } from '../placement/satisfiable.ts';
 import { refusalsOf } from '../placement/scoring.ts';
 import { Candidates } from './candidates.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import { DemandCache, type PlacementDemand } from './demands.ts';
+import type { ModulePlacer } from './module-placer.ts';
 import { NearPlaces, type NearRequest } from './near-places.ts';
 import type { DistantChildren } from './near-uses.ts';
 import type { Observations } from './observations.ts';
 import { OWN_NODES, PlaceFinder, type Places } from './places.ts';
-import { RankingCache } from './ranking-cache.ts';
-import type { Addition, InstanceRecord } from './records.ts';
+import { counted, RankingCache } from './ranking-cache.ts';
+import type { Addition, InstanceRecord, ServiceRecord } from './records.ts';
 import { nameWithOwner, type OrchestratorState } from './state.ts';
 import { VolumePlacer } from './volume-placer.ts';
 
@@ -45,6 +46,8 @@ export interface PlacementResult {
 }
 
 export class Placer {
+  /** Null: the operator has no policy module. */
+  readonly module: ModulePlacer | null;
   readonly #state: OrchestratorState;
   readonly #observed: Observations;
   readonly #demands: DemandCache;
@@ -62,7 +65,9 @@ export class Placer {
     state: OrchestratorState,
     observed: Observations,
     init: { readonly policy: PlacementPolicyName },
+    module: ModulePlacer | null = null,
   ) {
+    this.module = module;
     this.#state = state;
     this.#volumes = new VolumePlacer(state);
     this.#observed = observed;
@@ -100,6 +105,7 @@ export class Placer {
   timePassed(nowMs: number): void {
     this.#candidates.timePassed(nowMs);
     this.#rankings.timePassed(nowMs);
+    this.module?.scores.timePassed();
   }
 
   beginRound(nowMs: number): void {
@@ -108,6 +114,7 @@ export class Placer {
     this.#counts.clear();
     this.#rankings.beginRound(nowMs);
     this.#volumes.beginRound();
+    this.module?.scores.beginRound();
     this.#near.beginRound(nowMs);
   }
 
@@ -140,7 +147,7 @@ export class Placer {
       const found = this.#findOnce(demanded, request, new Map([...distantFromUsers, ...exclude]));
       if (found.ok || near.value.waitsForRoom) return found;
     }
-    if (place !== undefined || request.addition?.near)
+    if (place !== undefined || request.addition?.near || this.module)
       return this.#findOnce(demanded, { ...request, place }, exclude);
     const counts = POLICIES[demanded.policy].countsInstances
       ? this.#countsOf(request.service)
@@ -157,20 +164,39 @@ export class Placer {
   /** For a demand that no other instance has. `among`: only these children. Empty: all. */
   #findOnce(
     demanded: PlacementDemand,
-    { instance, place }: PlacementRequest,
+    { instance, place, service }: PlacementRequest,
     exclude: ReadonlyMap<string, string>,
     among: readonly string[] = [],
   ): Result<PlacementResult, readonly RefusalView[]> {
-    const { demand, policy } = demanded;
     const candidates = [...this.#candidates.all()].filter(
       ({ kind, name }) =>
         (place === undefined || (place === OWN_NODES ? kind === 'node' : name === place)) &&
         (among.length === 0 || among.includes(name)),
     );
-    const found = Ranking.of(demand, policy, candidates).best({ exclude });
-    if (!found) return refused(refusalsOf({ ...demand, exclude }, candidates));
-    this.#candidates.give(found.child, { instance, demanded }, found.left);
-    return ok({ child: found.child, facts: found.facts });
+    // The module has no say where the place is given: by volumes, a group, or `per-node`.
+    const isOpen = (place ?? OWN_NODES) === OWN_NODES && among.length === 0;
+    const found =
+      this.module && isOpen
+        ? this.#chooseByModule(this.module, service, demanded, candidates, exclude)
+        : chooseByPolicy(demanded, candidates, exclude);
+    if (!found.ok) return found;
+    const { child, facts, left } = found.value;
+    this.#candidates.give(child, { instance, demanded }, left);
+    return ok({ child, facts });
+  }
+
+  #chooseByModule(
+    module: ModulePlacer,
+    service: string,
+    demanded: PlacementDemand,
+    candidates: readonly Candidate[],
+    exclude: ReadonlyMap<string, string>,
+  ): Result<RankedChoice, readonly RefusalView[]> {
+    const counts = this.#countsOf(service);
+    const withCounts = candidates.map((candidate) => counted(candidate, counts));
+    const found = module.choose(service, demanded, withCounts, exclude);
+    if (found.ok) counts.set(found.value.child, (counts.get(found.value.child) ?? 0) + 1);
+    return found;
   }
 
   placesOf(spec: ServiceSpec): Places {
@@ -208,16 +234,27 @@ export class Placer {
 
   /** Whether any child could run the service with nothing else on it. If not, the reasons. */
   checkSatisfiable(spec: ServiceSpec, nowMs: number): Result<null, readonly RefusalView[]> {
+    return checkSatisfiable(this.#demands.requirementOf(spec), this.candidatesAt(nowMs));
+  }
+
+  /** Outside a round. */
+  candidatesAt(nowMs: number): readonly Candidate[] {
     this.beginRound(nowMs);
     this.#refresh();
-    return checkSatisfiable(this.#demands.requirementOf(spec), [...this.#candidates.all()]);
+    return [...this.#candidates.all()];
+  }
+
+  demandOf(spec: ServiceSpec): PlacementDemand {
+    return this.#demands.of(spec);
+  }
+
+  isBoundByNear(service: ServiceRecord): boolean {
+    return this.#near.isBound(service);
   }
 
   /** The merged summary of all children that accept work, for the parent. */
   summary(nowMs: number): Summary {
-    this.beginRound(nowMs);
-    this.#refresh();
-    const able = [...this.#candidates.all()].filter(
+    const able = this.candidatesAt(nowMs).filter(
       ({ connected, cordoned }) => connected && !cordoned,
     );
     return mergeSummaries(able.map(({ summary }) => summary));
@@ -264,4 +301,13 @@ export class Placer {
     this.#counts.set(alike, counts);
     return counts;
   }
+}
+
+function chooseByPolicy(
+  { demand, policy }: PlacementDemand,
+  candidates: readonly Candidate[],
+  exclude: ReadonlyMap<string, string>,
+): Result<RankedChoice, readonly RefusalView[]> {
+  const found = Ranking.of(demand, policy, candidates).best({ exclude });
+  return found ? ok(found) : refused(refusalsOf({ ...demand, exclude }, candidates));
 }

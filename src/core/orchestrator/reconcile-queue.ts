@@ -9,10 +9,13 @@ import type { ServiceSpec } from '../model/service.ts';
 import type { RefusalView } from '../model/views.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { Decision } from './commands.ts';
+import { EXCLUDED_BY_MODULE } from './module-placer.ts';
+import type { ModuleScores } from './module-scores.ts';
 import type { Observations } from './observations.ts';
 import type { PlacementRequest, PlacementResult, Placer } from './placer.ts';
 import { isForEachPlace } from './places.ts';
 import { reconcileService } from './reconcile.ts';
+import type { InstanceRecord } from './records.ts';
 import type { OrchestratorState } from './state.ts';
 import { isUpdating } from './update-progress.ts';
 import type { UserContext } from './user-context.ts';
@@ -32,6 +35,7 @@ export class ReconcileQueue {
   readonly #state: OrchestratorState;
   readonly #observed: Observations;
   readonly #placer: Placer;
+  readonly #scores: ModuleScores | undefined;
   readonly #feed: ChangeFeed;
   /** Services that have to be reconciled. */
   readonly #dirty = new Set<string>();
@@ -53,6 +57,7 @@ export class ReconcileQueue {
     this.#state = state;
     this.#observed = observations;
     this.#placer = placer;
+    this.#scores = placer.module?.scores;
     this.#feed = feed;
     feed.subscribe({
       serviceChanged: (key) => {
@@ -121,7 +126,8 @@ export class ReconcileQueue {
 
   /** `unseenLostAfterMs`: how long a child may stay away that has not connected yet. */
   next(nowMs: number, unseenLostAfterMs: number): Decision[] {
-    if (this.#dirty.size === 0 || this.#state.epoch === '') return [];
+    const isIdle = this.#dirty.size === 0 && !this.#scores?.due.length;
+    if (isIdle || this.#state.epoch === '') return [];
     let number = this.#state.nextNumber;
     this.#placer.beginRound(nowMs);
     this.#placer.addPartners(this.#dirty);
@@ -157,7 +163,8 @@ export class ReconcileQueue {
         },
         users: this.#components.users,
         isParentConnected: this.#components.isParentConnected,
-        fitsInPlaceOf: (successor, old) => this.#placer.fitsInPlaceOf(successor, old),
+        fitsInPlaceOf: (successor, old) => this.#fitsInPlaceOf(successor, old),
+        isAwaitingScores: () => this.#scores?.isWaiting(key) ?? false,
         placesOf: (spec) => this.#placer.placesOf(spec),
         problemOf: (instance) => stateOf(instance, viewed).reason,
         placementBudget,
@@ -170,17 +177,22 @@ export class ReconcileQueue {
 
   /** Runs a trial round. Services stay in the queue only if there is something to decide. */
   isAnyDue(nowMs: number, unseenLostAfterMs: number): boolean {
-    const touched = [...this.#dirty];
+    const touched = [...this.#dirty, ...(this.#scores?.due ?? [])];
     if (this.next(nowMs, unseenLostAfterMs).length === 0) return false;
     for (const key of touched) this.#dirty.add(key);
     return true;
   }
 
   /**
-   * Services that lack few instances come first. The large ones follow, the smallest shortfall
-   * first. Each is completed before the next, so that its cached ranking is used again.
+   * Services that have waited for the policy module come first, then those that lack few instances.
+   * The large ones follow, the smallest shortfall first. Each is completed before the next, so that
+   * its cached ranking is used again.
    */
   *#turns(): Iterable<string> {
+    for (const key of this.#scores?.turns() ?? []) {
+      this.#dirty.add(key); // it stays there only if the round is full
+      yield key;
+    }
     const large: { readonly key: string; readonly missing: number }[] = [];
     for (const key of this.#dirty) {
       const missing = this.#state.missingOf(key);
@@ -200,11 +212,20 @@ export class ReconcileQueue {
       this.#refusals.delete(request.instance);
       return found.value;
     }
+    if (this.#scores?.isWaiting(service)) return null;
     this.#waiting.add(service);
     if (this.#sameRefusals(found.error, this.#refusals.get(request.instance))) return null;
     this.#refusals.set(request.instance, found.error);
     this.#feed.refusalsChanged(service, request.instance);
     return null;
+  }
+
+  /** Stopping the old instance does not help if the policy module excludes its child. */
+  #fitsInPlaceOf(successor: InstanceRecord, old: InstanceRecord): boolean {
+    const isExcluded = this.#refusals
+      .get(successor.id)
+      ?.some(({ child, detail }) => child === old.child && detail === EXCLUDED_BY_MODULE);
+    return !isExcluded && this.#placer.fitsInPlaceOf(successor, old);
   }
 
   /**

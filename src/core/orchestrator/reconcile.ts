@@ -251,7 +251,7 @@ function placeWaiting(plan: ServicePlan): void {
     const found = plan.context.findPlace(state.specOf(instance), request);
     if (found)
       plan.decisions.push({ do: 'place', instance: id, child: found.child, seen: found.facts });
-    else stopOldToFit(plan, instance);
+    else if (plan.mayPlaceMore) stopOldToFit(plan, instance);
   }
 }
 

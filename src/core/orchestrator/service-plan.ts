@@ -32,6 +32,8 @@ export interface ReconcileContext {
   readonly findPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
   /** The same, but nothing waits for the place. */
   readonly tryPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
+  /** Whether the service gets no place until the policy module has answered. */
+  readonly isAwaitingScores: () => boolean;
   /** Whether the successor would fit if the old instance were stopped. */
   readonly fitsInPlaceOf: (successor: InstanceRecord, old: InstanceRecord) => boolean;
   /** Why the instance is not ready, for a person to read. */
@@ -230,7 +232,7 @@ export class ServicePlan {
   }
 
   get mayPlaceMore(): boolean {
-    return this.decisions.length < this.context.placementBudget;
+    return this.decisions.length < this.context.placementBudget && !this.context.isAwaitingScores();
   }
 
   create(
@@ -254,6 +256,7 @@ export class ServicePlan {
       ...{ target, avoid: effectiveAvoid, place, addition },
     };
     const found = this.context.findPlace(must(specs.get(generation), 'spec'), request);
+    if (!found && this.context.isAwaitingScores()) return;
     this.#decideCreation(request, found, { number, generation, replaces: replaces?.id ?? null });
     if (replaces) this.replacedNow.add(replaces.id);
     this.created += 1;
@@ -266,7 +269,7 @@ export class ServicePlan {
     const { id, number } = this.#nextInstance();
     const request = { service: key, instance: id, target: null, avoid, addition };
     const found = this.context.tryPlace(must(specs.get(generation), 'spec'), request);
-    if (!found) return false;
+    if (!found) return this.context.isAwaitingScores();
     this.#decideCreation(request, found, { number, generation, replaces: null });
     return true;
   }

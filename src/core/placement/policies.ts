@@ -29,15 +29,17 @@ export interface Policy {
    * takes time.
    */
   readonly countsInstances?: true;
+  /** Whether it fills children instead of balancing them. Then rebalancing moves nothing for it. */
+  readonly packs?: true;
 }
 
 export const POLICIES: Readonly<Record<PlacementPolicyName, Policy>> = {
   /** The first candidate with enough capacity (edgeIO, section 4.7), in the order of names. */
-  'first-fit': { score: () => 0, ties: 'name' },
+  'first-fit': { score: () => 0, ties: 'name', packs: true },
   /** The lowest load (Messina, section 4). Reserved resources count as load. */
   'least-loaded': { score: idleness, ties: 'hash' },
   /** The node that has the least left afterwards. Large gaps stay free for large services. */
-  'best-fit': { score: bestTightness, ties: 'hash' },
+  'best-fit': { score: bestTightness, ties: 'hash', packs: true },
   /**
    * The fewest instances of the same service, so that a lost node stops few of them. Then the
    * lowest load.

@@ -102,7 +102,19 @@ export class Ranking {
 
   /** The best candidate. Null if none fits. */
   best({ counts = NONE, exclude = NOBODY }: RankingRequest = {}): RankedChoice | null {
-    const listed = this.#top(counts, exclude);
+    return this.choiceOf(this.#top(counts, exclude), exclude);
+  }
+
+  /** All candidates that fit, the best first. */
+  fitting(exclude: ReadonlyMap<string, string>): ScoredCandidate[] {
+    return [...this.#heap.inOrder()].filter(({ candidate }) => !exclude.has(candidate.name));
+  }
+
+  /** Chooses the first of these fitting candidates. The decision facts list all of them. */
+  choiceOf(
+    listed: readonly ScoredCandidate[],
+    exclude: ReadonlyMap<string, string>,
+  ): RankedChoice | null {
     const [first] = listed;
     if (!first) return null;
     const rejected = this.#rejectedBut(exclude);

@@ -182,6 +182,7 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
         software: 'simulated',
         random: new Prng(integerBetween(this.random, 0, 2 ** 31)),
         policy: pick(this.random, ['spread', 'first-fit', 'least-loaded', 'best-fit']),
+        hasPolicyModule: this.knobs.hasPolicyModule,
         entriesPerSnapshot: this.knobs.entriesPerSnapshot,
         hash: sha256,
         positionOf: (network) => this.users.positionOf(network),

@@ -33,13 +33,21 @@ export interface GroupResult extends RunSummary<GroupKnobs> {
   readonly settledMs: number;
 }
 
-export async function runGroupSeed(
+export function runGroupSeed(
   seed: number,
   mode: LeadershipMode,
   frames: RaftLogComponents['frames'],
   print: Print = null,
 ): Promise<GroupResult> {
-  const world = new GroupWorld(groupKnobsOf(seed, mode), frames, print);
+  return runGroup(groupKnobsOf(seed, mode), frames, print);
+}
+
+export async function runGroup(
+  knobs: GroupKnobs,
+  frames: RaftLogComponents['frames'],
+  print: Print = null,
+): Promise<GroupResult> {
+  const world = new GroupWorld(knobs, frames, print);
   return await world.play(() => play(world));
 }
 

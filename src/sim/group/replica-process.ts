@@ -27,6 +27,7 @@ import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import type { Suspender } from '../kernel/suspender.ts';
 import { newAgent } from '../node-machine.ts';
 import { observedLog } from '../observed-log.ts';
+import { simulatedPolicyModule } from '../policy-module.ts';
 import { Gateway } from './gateway.ts';
 import type { GroupReplicaMachine } from './replica-machine.ts';
 
@@ -138,6 +139,7 @@ export class ReplicaProcess {
       software: 'simulated',
       random: this.#newRandom(),
       policy: knobs.policy,
+      hasPolicyModule: knobs.hasPolicyModule,
       entriesPerSnapshot: knobs.entriesPerSnapshot,
       hash: sha256,
       leading: knobs.leadership,
@@ -172,6 +174,8 @@ export class ReplicaProcess {
       },
       onStateChanged: () => this.reconciler.changed(),
       group: this.log,
+      policyModule:
+        group.knobs.hasPolicyModule && simulatedPolicyModule(this.#clock, this.#newRandom()),
       onFailure: (error: Error) => machine.failed(lifetime, error),
     };
     return new OrchestratorDriver(components, core);

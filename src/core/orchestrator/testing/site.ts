@@ -1,5 +1,5 @@
 /** An orchestrator without log, links and time of its own, for tests of the core. */
-import { must } from '../../base/assert.ts';
+import { assert, must } from '../../base/assert.ts';
 import { mergeSummaries, summaryOfNode } from '../../capacity/summaries.ts';
 import { withFeatures } from '../../model/features.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
@@ -12,6 +12,7 @@ import type {
   Report,
   UpMessage,
 } from '../../model/messages.ts';
+import type { PolicyQuestion } from '../../model/policy-module.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import { type Position, serviceSpecSchema } from '../../model/service.ts';
 import type { Summary } from '../../model/summary.ts';
@@ -43,6 +44,8 @@ export class TestOrchestrator {
   readonly vouches: Extract<OrchestratorEffect, { type: 'vouch' }>[] = [];
   readonly outputFetches: Extract<OrchestratorEffect, { type: 'fetchOutputs' }>[] = [];
   readonly webhookCalls: Extract<OrchestratorEffect, { type: 'callWebhook' }>[] = [];
+  /** The open question for the policy module. */
+  question: PolicyQuestion | null = null;
   snapshot = '';
   readonly entries: string[] = [];
   /** What it does while the leadership is handed over, or while no quorum takes part. */
@@ -90,6 +93,10 @@ export class TestOrchestrator {
     if (effect.type === 'answer') this.answers.push(effect.answer);
     if (effect.type === 'fetchOutputs') this.outputFetches.push(effect);
     if (effect.type === 'callWebhook') this.webhookCalls.push(effect);
+    if (effect.type === 'askPolicyModule') {
+      assert(this.question === null, 'PM1: one question is open');
+      this.question = effect.question;
+    }
     if (effect.type === 'vouch') this.vouches.push(effect);
     if (effect.type === 'sendToChild' && effect.message.type === 'desired')
       this.saidToChildren.push(effect.message);

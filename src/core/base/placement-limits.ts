@@ -1,0 +1,24 @@
+/** The limits of policy modules and of rebalancing. They are a part of limits.ts. */
+export const placementLimits = {
+  /** The file of a policy module. Protects the memory of the orchestrator. */
+  policyModuleBytes: 1024 * 1024,
+  /** Time for Node to start the process of a policy module. Protects waiting placements. */
+  policyModuleStartMs: 10_000,
+  /** Time for a policy module to load and to answer. Protects waiting placements. */
+  policyModuleTimeoutMs: 2_000,
+  /** The memory of the process of a policy module. Protects the machine of the orchestrator. */
+  policyModuleMemoryBytes: 256 * 1024 * 1024,
+  /**
+   * What a policy module prints and returns for one question. Protects the memory of the
+   * orchestrator. The scores of `children` candidates fit.
+   */
+  policyModuleOutputBytes: 1024 * 1024,
+  /** Answers of a policy module that an orchestrator keeps. Protects its memory. */
+  policyModuleAnswers: 128,
+  /** Moves of one `tendril rebalance`. Protects the nodes from too many starts at once. */
+  rebalanceMoves: 1_000,
+  /** Candidates that one plan of `tendril rebalance` compares. Protects the orchestrator's CPU. */
+  rebalanceComparisons: 100_000,
+  /** Time for all answers of a policy module in one plan. Protects the waiting client. */
+  rebalanceTimeoutMs: 4_000,
+} as const;

@@ -1,0 +1,102 @@
+/** Which instances `tendril rebalance` may move, and why the others stay (ADR 0040). */
+import { must } from '../base/assert.ts';
+import { ok, type Result } from '../base/result.ts';
+import type { RebalancePlan, RebalanceRequest } from '../model/rebalance.ts';
+import type { RequestRefusal } from '../model/requests.ts';
+import type { ServiceSpec } from '../model/service.ts';
+import type { MovableInstances, RebalanceInput } from '../placement/rebalance.ts';
+import type { OrchestratorContext } from './context.ts';
+import { describeService } from './module-placer.ts';
+import type { Placer } from './placer.ts';
+import type { InstanceRecord, ServiceRecord } from './records.ts';
+import { refuseRequest } from './request-handler.ts';
+import { nameWithOwner } from './state.ts';
+import { isUpdating } from './update-progress.ts';
+
+export type RebalanceSurvey = Result<
+  RebalanceInput & Pick<RebalancePlan, 'skipped'>,
+  RequestRefusal
+>;
+
+export function surveyForRebalance(
+  context: OrchestratorContext,
+  placer: Placer,
+  { maxMoves, service: wanted }: RebalanceRequest,
+  nowMs: number,
+): RebalanceSurvey {
+  const { state } = context;
+  const services = [...state.services.values()].filter(
+    ({ deleting, service }) => !deleting && (wanted === undefined || service === wanted),
+  );
+  if (wanted !== undefined && services.length === 0)
+    return refuseRequest('not_found', `service ${wanted}`);
+  // A moving instance reserves room on two children, so a plan would move others for nothing.
+  const moving = [...state.instances.values()].find(
+    ({ leaving, lost, move }) => !lost && (move !== null || leaving === 'migrating'),
+  );
+  if (moving)
+    return refuseRequest('conflict', `instance ${moving.id} is still moving; try again afterwards`);
+  const candidates = placer.candidatesAt(nowMs);
+  const movable: MovableInstances[] = [];
+  const skipped: RebalancePlan['skipped'] = [];
+  for (const name of new Set(services.map(nameWithOwner))) {
+    const alike = state.servicesAlike(name);
+    const reason = reasonToStay(context, placer, alike);
+    if (reason === null) movable.push(...groupByDemand(context, placer, alike));
+    else skipped.push({ service: must(alike[0], name).service, reason });
+  }
+  return ok({ candidates, movable, skipped, maxMoves, hasModule: placer.module !== null });
+}
+
+/** `alike`: in a cluster, each instance of the parent is a service. Null: its instances may move. */
+function reasonToStay(
+  { observations, state }: OrchestratorContext,
+  placer: Placer,
+  alike: readonly ServiceRecord[],
+): string | null {
+  const isSettled = (instance: InstanceRecord) =>
+    instance.leaving === null && !instance.lost && observations.isReady(instance);
+  for (const service of alike) {
+    const reason = reasonOfSpec(specOf(service));
+    if (reason !== null) return reason;
+    if (placer.isBoundByNear(service)) return 'has to stay near another service';
+    const instances = state.instancesOf(service.key);
+    if (instances.some(({ generation }) => generation !== service.generation))
+      return 'is being updated';
+    if (instances.length !== service.replicas || !instances.every(isSettled))
+      return 'has instances that are not ready';
+    if (isUpdating(state, service)) return 'has a version that is not proven yet';
+  }
+  return null;
+}
+
+function reasonOfSpec({ replicas, selfOrganising, update, volumes }: ServiceSpec): string | null {
+  if (typeof replicas === 'string') return `runs once ${replicas.replace('-', ' ')}`;
+  if (volumes.length > 0) return 'has volumes';
+  if (selfOrganising) return 'follows its users';
+  // A migration runs the old and the new instance at the same time.
+  const isExclusive = update.order === 'stop-first' || update.strategy === 'recreate';
+  return isExclusive ? 'stops an old instance before it starts a new one' : null;
+}
+
+function groupByDemand(
+  { state }: OrchestratorContext,
+  placer: Placer,
+  alike: readonly ServiceRecord[],
+): Iterable<MovableInstances> {
+  const groups = new Map<string, MovableInstances>();
+  for (const service of alike) {
+    const demanded = placer.demandOf(specOf(service));
+    const { demand, policy, text } = demanded;
+    const instances = [
+      ...(groups.get(text)?.instances ?? []),
+      ...state.instancesOf(service.key).map(({ id, child }) => ({ id, child: must(child, id) })),
+    ];
+    groups.set(text, { service: describeService(service, demanded), demand, policy, instances });
+  }
+  return groups.values();
+}
+
+function specOf({ generation, specs }: ServiceRecord): ServiceSpec {
+  return must(specs.get(generation), 'present spec');
+}

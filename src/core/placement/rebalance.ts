@@ -1,0 +1,249 @@
+/**
+ * Plans the moves of `tendril rebalance` (ADR 0040). It takes one instance after the other off its
+ * child, and puts it on another child if placement prefers that one, until no instance moves.
+ *
+ * Measured load does not count: it changes with each move, so the plans would never end. The
+ * policies that pack move nothing, because they would chase the instances of those that spread.
+ *
+ * Invariants:
+ *  RB1. After all moves, each moved instance meets its constraints, and no child is overbooked.
+ *  RB2. A plan has at most `maxMoves` moves, and moves an instance once.
+ *  RB3. After a plan that ends `balanced`, a second plan is empty. A policy module keeps this
+ *       promise if its scores do not depend on loads or on other instances.
+ *  RB4. No instance moves to a child that the policy module excludes.
+ */
+import { must } from '../base/assert.ts';
+import { limits } from '../base/limits.ts';
+import { compareText } from '../capacity/groups.ts';
+import { freeFraction } from '../capacity/load.ts';
+import { release } from '../capacity/reserve.ts';
+import { add } from '../capacity/vectors.ts';
+import type { PolicyQuestion, PolicyScores, PolicyService } from '../model/policy-module.ts';
+import type { RebalanceMove, RebalancePlan } from '../model/rebalance.ts';
+import type { PlacementPolicyName } from '../model/service.ts';
+import type { SummaryGroup } from '../model/summary.ts';
+import { evaluate } from './filter.ts';
+import { POLICIES } from './policies.ts';
+import { questionOf } from './policy-question.ts';
+import type { Candidate, Demand } from './requirement.ts';
+import { reserveDemand } from './scoring.ts';
+
+/** Instances of one service with the same demand. It does not matter which of them moves. */
+export interface MovableInstances {
+  readonly service: PolicyService;
+  readonly demand: Demand;
+  readonly policy: PlacementPolicyName;
+  readonly instances: readonly { readonly id: string; readonly child: string }[];
+}
+
+export interface RebalanceInput {
+  readonly candidates: readonly Candidate[];
+  readonly movable: readonly MovableInstances[];
+  readonly maxMoves: number;
+  readonly hasModule: boolean;
+}
+
+/** Yields questions for the policy module, and goes on with its scores. */
+type Asking<T> = Generator<PolicyQuestion, T, PolicyScores>;
+
+/** Smaller differences of scores are rounding errors. */
+const LEAST_GAIN = 1e-9;
+
+/** The instances of one `MovableInstances` while the plan is made. */
+interface Distribution extends MovableInstances {
+  readonly before: ReadonlyMap<string, number>;
+  readonly counts: Map<string, number>;
+  /** Why an instance has left each child last. */
+  readonly reasons: Map<string, string>;
+}
+
+/** One or more instances on a child. */
+interface Stay {
+  readonly distribution: Distribution;
+  readonly child: string;
+}
+
+interface Contender {
+  readonly candidate: Candidate;
+  /** By the policy of the service. */
+  readonly score: number;
+}
+
+interface BetterPlace {
+  readonly child: string;
+  readonly reason: string;
+}
+
+export function planRebalance(input: RebalanceInput): Asking<Omit<RebalancePlan, 'skipped'>> {
+  return new Rebalancer(input).plan();
+}
+
+class Rebalancer {
+  readonly #input: RebalanceInput;
+  readonly #candidates: Map<string, Candidate>;
+  readonly #distributions: readonly Distribution[];
+  #moves = 0;
+  #comparisons = 0;
+
+  constructor(input: RebalanceInput) {
+    this.#input = input;
+    const sorted = input.candidates.toSorted((a, b) => compareText(a.name, b.name));
+    this.#candidates = new Map(sorted.map((candidate) => [candidate.name, candidate]));
+    this.#distributions = input.movable.map((movable) => {
+      const counts = new Map<string, number>();
+      for (const { child } of movable.instances) counts.set(child, (counts.get(child) ?? 0) + 1);
+      return { ...movable, before: new Map(counts), counts, reasons: new Map() };
+    });
+  }
+
+  *plan(): Asking<Omit<RebalancePlan, 'skipped'>> {
+    const end = yield* this.#search();
+    return { moves: this.#distributions.flatMap((one) => this.#movesOf(one)), end };
+  }
+
+  /** RB3: it ends `balanced` only after a pass over all instances without a move. */
+  *#search(): Asking<RebalancePlan['end']> {
+    for (let hasMoved = true; hasMoved; ) {
+      hasMoved = false;
+      const open = this.#mostCrowdedLast(this.#stays());
+      for (let stay = open.pop(); stay; stay = open.pop()) {
+        this.#comparisons += this.#candidates.size;
+        if (this.#comparisons > limits.rebalanceComparisons) return 'effort';
+        const better = yield* this.#findBetterPlace(stay);
+        if (!better) continue;
+        if (!this.#move(stay, better)) return 'budget';
+        hasMoved = true;
+        if (countOf(stay) > 0) open.push(stay);
+        this.#mostCrowdedLast(open);
+      }
+    }
+    return 'balanced';
+  }
+
+  /** A cordoned child keeps its instances. */
+  #stays(): Stay[] {
+    return this.#distributions.flatMap((distribution) =>
+      [...distribution.counts].flatMap(([child, count]) => {
+        const candidate = this.#candidates.get(child);
+        return count > 0 && candidate?.connected && !candidate.cordoned
+          ? { distribution, child }
+          : [];
+      }),
+    );
+  }
+
+  /** So a small budget is spent where it helps most. */
+  #mostCrowdedLast(stays: Stay[]): Stay[] {
+    this.#comparisons += stays.length;
+    const freeOf = ({ child }: Stay) => freeFraction(this.#candidate(child).summary);
+    return stays.sort((a, b) => countOf(a) - countOf(b) || freeOf(b) - freeOf(a));
+  }
+
+  *#findBetterPlace({ child, distribution }: Stay): Asking<BetterPlace | null> {
+    const { counts, demand, service } = distribution;
+    const left = withoutInstance(this.#candidate(child), demand);
+    const present = contenderOf(
+      distribution,
+      left,
+      left.summary.groups,
+      (counts.get(child) ?? 1) - 1,
+    );
+    const others = [...this.#candidates.values()].flatMap((candidate) => {
+      const fit = evaluate(demand, candidate);
+      if (candidate.name === child || typeof fit === 'string' || !fit.certain) return [];
+      return contenderOf(distribution, candidate, fit.groups, counts.get(candidate.name) ?? 0);
+    });
+    if (others.length === 0) return null;
+    const all = [present, ...others].map(({ candidate }) => candidate);
+    const scores = this.#input.hasModule ? yield questionOf(service, all) : null;
+    const rankOf = ({ candidate }: Contender): number => {
+      const score = scores ? scores.get(candidate.name) : 0;
+      if (score === undefined) return Number.NEGATIVE_INFINITY;
+      return service.policy === null ? score : 0;
+    };
+    const isBetter = (one: Contender, other: Contender): boolean =>
+      rankOf(one) === rankOf(other)
+        ? one.score > other.score + LEAST_GAIN
+        : rankOf(one) > rankOf(other);
+    let best = present;
+    for (const other of others)
+      if (Number.isFinite(rankOf(other)) && isBetter(other, best)) best = other; // RB4
+    if (best === present) return null;
+    const { name } = best.candidate;
+    if (!Number.isFinite(rankOf(present)))
+      return { child: name, reason: `the policy module excludes ${child}` };
+    if (rankOf(best) > rankOf(present))
+      return { child: name, reason: 'better by the policy module' };
+    return { child: name, reason: `better by policy ${distribution.policy}` };
+  }
+
+  /** RB2. False if the budget does not allow it. */
+  #move({ child: from, distribution }: Stay, { child: to, reason }: BetterPlace): boolean {
+    const { before, counts, demand, reasons } = distribution;
+    const changeAt = (child: string) => (counts.get(child) ?? 0) - (before.get(child) ?? 0);
+    // An instance that has just arrived moves on for free, and one that returns saves a move.
+    const cost = Number(changeAt(from) <= 0) - Number(changeAt(to) < 0);
+    if (this.#moves + cost > this.#input.maxMoves) return false;
+    this.#moves += cost;
+    counts.set(from, (counts.get(from) ?? 0) - 1);
+    counts.set(to, (counts.get(to) ?? 0) + 1);
+    reasons.set(from, reason);
+    this.#candidates.set(from, withoutInstance(this.#candidate(from), demand));
+    this.#candidates.set(to, withInstance(this.#candidate(to), demand));
+    return true;
+  }
+
+  /** From the children that have fewer instances than before to those that have more. */
+  #movesOf({ before, counts, instances, reasons, service }: Distribution): RebalanceMove[] {
+    const targets = [...counts].flatMap(([child, count]) =>
+      Array.from({ length: Math.max(0, count - (before.get(child) ?? 0)) }, () => child),
+    );
+    const staying = new Map(counts);
+    return instances.flatMap(({ id, child: from }) => {
+      const room = staying.get(from) ?? 0;
+      staying.set(from, room - 1);
+      if (room > 0) return [];
+      const { kind, name: to } = this.#candidate(must(targets.shift(), 'a target'));
+      const reason = must(reasons.get(from), 'a reason');
+      return { instance: id, service: service.name, from, to, kind, reason };
+    });
+  }
+
+  #candidate(child: string): Candidate {
+    return must(this.#candidates.get(child), `candidate ${child}`);
+  }
+}
+
+function countOf({ child, distribution }: Stay): number {
+  return distribution.counts.get(child) ?? 0;
+}
+
+function contenderOf(
+  { demand, policy }: Distribution,
+  candidate: Candidate,
+  groups: readonly SummaryGroup[],
+  instancesOfService: number,
+): Contender {
+  const { packs, score } = POLICIES[policy];
+  const summary = { ...candidate.summary, load: 0 };
+  return {
+    candidate: { ...candidate, instancesOfService },
+    score: packs ? 0 : score(demand, { summary, groups, instancesOfService }),
+  };
+}
+
+function withInstance(candidate: Candidate, demand: Demand): Candidate {
+  const usedHostPorts = new Set([...(candidate.usedHostPorts ?? []), ...demand.hostPorts]);
+  return { ...candidate, summary: reserveDemand(demand, candidate), usedHostPorts };
+}
+
+/** A cluster does not say which of its nodes gets the room, so the plan does not use that room. */
+function withoutInstance(candidate: Candidate, { hostPorts, need }: Demand): Candidate {
+  const { kind, summary, usedHostPorts = [] } = candidate;
+  return {
+    ...candidate,
+    summary:
+      kind === 'node' ? release(summary, need) : { ...summary, free: add(summary.free, need) },
+    usedHostPorts: new Set([...usedHostPorts].filter((port) => !hostPorts.includes(port))),
+  };
+}
