@@ -20,6 +20,8 @@ process.exitCode = await runProgram(
     python: async () => (await import('./adapters/native/python.ts')).detectPython(),
     containers: async (env) =>
       (await import('./adapters/docker/diagnose-engine.ts')).diagnoseEngine(env),
+    virtualMachines: async () =>
+      (await import('./adapters/native/vm/diagnose-qemu.ts')).diagnoseQemu(),
     latency: async () => (await import('./server/latency-probe.ts')).detectLatencyProbe(),
     dataDirectory: (option) => chooseDataDirectory({ option, environment: process.env }),
   }),

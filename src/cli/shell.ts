@@ -46,6 +46,8 @@ export interface Shell {
   python(): Promise<{ readonly available: boolean; readonly detail: string }>;
   /** The container engine that a node would use. `advice`: what to do if it cannot. */
   containers(env: Shell['env']): Promise<{ readonly finding: string; readonly advice?: string }>;
+  /** The QEMU that a node of this user would use. `advice`: what to do if something is missing. */
+  virtualMachines(): Promise<{ readonly finding: string; readonly advice?: string }>;
   /** How a node of this user would measure the round trips of users. */
   latency(): Promise<{ readonly available: boolean; readonly detail: string }>;
   /** Reads a data directory without changing it; no tendril may be using it. */
@@ -75,6 +77,7 @@ export function processShell(
     | 'isolation'
     | 'python'
     | 'containers'
+    | 'virtualMachines'
     | 'latency'
     | 'storedDecisions'
   >,

@@ -30,6 +30,7 @@ describe('doctor', () => {
       expect.arrayContaining([
         'containers',
         'python',
+        'vm',
         'cgroups',
         'isolation',
         'latency',

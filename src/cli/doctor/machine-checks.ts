@@ -23,6 +23,7 @@ export async function checkMachine(
       checkDisk(dataDir),
       checkContainers(shell),
       checkPython(shell),
+      checkVirtualMachines(shell),
       checkCgroups(),
       checkIsolation(shell),
       checkLatency(shell),
@@ -99,6 +100,11 @@ async function checkPython(shell: Shell): Promise<Check> {
     finding,
     advice: 'For Python services, install python3.',
   };
+}
+
+async function checkVirtualMachines(shell: Shell): Promise<Check> {
+  const { advice, finding } = await shell.virtualMachines();
+  return { name: 'vm', result: advice === undefined ? 'ok' : 'warn', finding, advice };
 }
 
 async function checkIsolation(shell: Shell): Promise<Check> {

@@ -6,6 +6,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { diagnoseEngine } from '../../adapters/docker/diagnose-engine.ts';
 import { detectProtection } from '../../adapters/native/isolation.ts';
 import { detectPython } from '../../adapters/native/python.ts';
+import { diagnoseQemu } from '../../adapters/native/vm/diagnose-qemu.ts';
 import { Authority, type AuthorityDocuments, makeAuthority } from '../../adapters/tls/authority.ts';
 import { ADMIN } from '../../api/testing/memory-backend.ts';
 import { must } from '../../core/base/assert.ts';
@@ -127,6 +128,7 @@ export class CliRig {
       isolation: detectProtection,
       python: detectPython,
       containers: diagnoseEngine,
+      virtualMachines: diagnoseQemu,
       latency: detectLatencyProbe,
       dataDirectory: (option) => Promise.resolve(option ?? join(this.directory, 'data')),
     };
