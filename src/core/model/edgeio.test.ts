@@ -28,6 +28,14 @@ describe('edgeIO deployment file', () => {
     });
   });
 
+  it('takes the image of a unikernel from an artifact', () => {
+    const file = { ...listing, image_runtime: 'unikernel' };
+    expect(edgeIoFileSchema.safeParse(file).error?.issues).toMatchObject([{ path: ['image'] }]);
+    const named = edgeIoFileSchema.parse({ ...file, image: 'detector' });
+    const { spec } = serviceSchema.parse(serviceFromEdgeIo(named));
+    expect(spec).toMatchObject({ runtime: 'vm', kernel: 'detector', resources: { cpu: 2 } });
+  });
+
   it('uses defaults for missing fields', () => {
     const { requirements: _, cluster_location: __, worker_node: ___, ...least } = listing;
     const service = serviceSchema.parse(serviceFromEdgeIo(edgeIoFileSchema.parse(least)));

@@ -1,10 +1,10 @@
 /**
  * Converts a deployment file of edgeIO (section 3.1.7, listing 3.1) to a service. A job in edgeIO
- * is a service here, and its image runtime `docker` is the runtime `container`. CPU is in cores,
- * memory in megabytes (10^6 bytes).
+ * is a service here. Its image runtime `docker` is the runtime `container`. `unikernel` is `vm`,
+ * and its image is an artifact. CPU is in cores, memory in megabytes (10^6 bytes).
  */
 import * as z from 'zod/mini';
-import { toName } from '../base/ids.ts';
+import { NAME_PATTERN, toName } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
 import { API_VERSION, type ServiceManifest } from './service.ts';
 
@@ -14,26 +14,35 @@ const EDGEIO_NAME_LABEL = 'edgeio/job-name';
 
 const text = z.string().check(z.minLength(1), z.maxLength(limits.labelValueLength));
 
-export const edgeIoFileSchema = z.strictObject({
-  api_version: z.literal(EDGEIO_API_VERSION, `expected ${EDGEIO_API_VERSION}`),
-  job_name: text.check(z.regex(/[A-Za-z0-9]/, 'a name has at least one letter or digit')),
-  image: z
-    .string()
-    .check(z.minLength(1), z.maxLength(512), z.regex(/^[^\s]+$/, 'an image name has no spaces')),
-  image_runtime: z.literal('docker', 'expected docker'),
-  requirements: z.optional(
-    z.strictObject({
-      cpu: z.optional(z.number('expected a number of cores').check(z.minimum(0), z.maximum(1024))),
-      memory: z.optional(
-        z.number('expected a number of megabytes').check(z.minimum(0), z.maximum(2 ** 26)),
-      ),
+export const edgeIoFileSchema = z
+  .strictObject({
+    api_version: z.literal(EDGEIO_API_VERSION, `expected ${EDGEIO_API_VERSION}`),
+    job_name: text.check(z.regex(/[A-Za-z0-9]/, 'a name has at least one letter or digit')),
+    image: z
+      .string()
+      .check(z.minLength(1), z.maxLength(512), z.regex(/^[^\s]+$/, 'an image name has no spaces')),
+    image_runtime: z.enum(['docker', 'unikernel'], 'expected docker or unikernel'),
+    requirements: z.optional(
+      z.strictObject({
+        cpu: z.optional(
+          z.number('expected a number of cores').check(z.minimum(0), z.maximum(1024)),
+        ),
+        memory: z.optional(
+          z.number('expected a number of megabytes').check(z.minimum(0), z.maximum(2 ** 26)),
+        ),
+      }),
+    ),
+    cluster_location: z.optional(z.string().check(z.minLength(1), z.maxLength(128))),
+    worker_node: z.optional(
+      text.check(z.regex(/[A-Za-z0-9]/, 'a name has at least one letter or digit')),
+    ),
+  })
+  .check(
+    z.refine(({ image, image_runtime }) => image_runtime === 'docker' || NAME_PATTERN.test(image), {
+      path: ['image'],
+      error: 'expected the name of an artifact; send the unikernel with `tendril artifact put`',
     }),
-  ),
-  cluster_location: z.optional(z.string().check(z.minLength(1), z.maxLength(128))),
-  worker_node: z.optional(
-    text.check(z.regex(/[A-Za-z0-9]/, 'a name has at least one letter or digit')),
-  ),
-});
+  );
 export type EdgeIoFile = z.output<typeof edgeIoFileSchema>;
 
 /** Whether `value` is meant as such a file: it has `api_version`, not `apiVersion`. */
@@ -53,8 +62,9 @@ export function serviceFromEdgeIo(file: EdgeIoFile): ServiceManifest {
     kind: 'Service',
     metadata: { name: toName(file.job_name), labels: { [EDGEIO_NAME_LABEL]: file.job_name } },
     spec: {
-      runtime: 'container',
-      image: file.image,
+      ...(file.image_runtime === 'docker'
+        ? { runtime: 'container', image: file.image }
+        : { runtime: 'vm', kernel: file.image }),
       resources: {
         ...(cpu !== undefined && { cpu }),
         ...(memory !== undefined && { memory: Math.round(memory * 1e6) }),
