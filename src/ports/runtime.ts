@@ -9,13 +9,14 @@
  *  R3. `exited` is called once for each instance that ends by itself, and never for one that `stop`
  *      has ended.
  *  R4. `stop` sends SIGTERM, waits for the grace period, then sends SIGKILL. It resolves when no
- *      process of the instance runs any more, and at once for an unknown id.
+ *      process of the instance runs any more, and at once for an unknown id. For a guest, its
+ *      power button replaces SIGTERM.
  *  R5. The output of an instance is kept up to `limits.instanceLogBytes`, also while this program
  *      does not run. While this program runs, the time of a line is exact to about a second.
  *  R6. Expected failures, such as a missing command or image, reject with a `CodedError`. A failed
  *      start leaves no process behind.
  *  R7. `closedPorts` makes no connection to the instance. If it cannot see the ports, it reports
- *      none as closed.
+ *      none as closed. Only the ports of a guest need a connection, which sends nothing.
  *  R8. `start` writes the files of the spec before the program starts. `changeFiles` writes the
  *      files whose text differs, and sends SIGHUP if one of them says `signal`.
  *       `start` also provides the artifacts. The instance can read and execute them, and never

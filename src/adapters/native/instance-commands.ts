@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { PassThrough, pipeline, type Readable } from 'node:stream';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages.ts';
+import { explainInability } from '../../core/model/runtime-abilities.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type {
   CommandRequest,
@@ -43,6 +44,8 @@ export class InstanceCommands {
     const { command, secrets, signal, streams } = request;
     const { id, spec } = assignment;
     if (instance === undefined) throw new CodedError('not_found', `instance ${id}`);
+    const inability = explainInability(spec.runtime, 'execute');
+    if (inability !== null) throw new CodedError('conflict', inability);
     const runAs = await this.#isolation.runAs(id, spec, instance.folders);
     const hostsFile = hostsFileOf(instance.folders, runAs);
     const userSwitch =

@@ -76,6 +76,9 @@ interface SpecWithNeeds {
   readonly health: Readonly<Record<string, { readonly command?: unknown } | undefined>>;
   readonly stopGrace: number;
   readonly resources: { readonly devices?: object | undefined };
+  /** Of a task. */
+  readonly inputs?: readonly unknown[];
+  readonly outputs?: readonly unknown[];
 }
 
 /** An ability, and the path of the field that asks for it. */
@@ -93,13 +96,14 @@ function* needsOf(spec: SpecWithNeeds): Generator<Need> {
       if (onChange === 'signal') yield ['receiveSignals', field, at, 'onChange'];
       if (field === 'files' || folder !== undefined) yield ['useFiles', field, at];
     }
-  if (spec.artifacts.length > 0) yield ['useFiles', 'artifacts'];
   for (const kind of Object.keys(spec.resources.devices ?? {})) {
     const path = ['resources', 'devices', kind];
     yield ['useDevices', ...path];
     if (kind === 'gpu') yield ['useGpus', ...path];
     if (kind === 'camera') yield ['useCameras', ...path];
   }
+  for (const field of ['artifacts', 'inputs', 'outputs'] as const)
+    if (spec[field]?.length) yield ['useFiles', field];
   for (const [kind, check] of Object.entries(spec.health))
     if (check?.command !== undefined) yield ['execute', 'health', kind, 'command'];
 }

@@ -94,7 +94,9 @@ export function workOf(spec: TaskSpec | DeclaredTask): TaskWork {
 export function checkProgram(context: z.core.ParsePayload<TaskSpec | DeclaredTask>): void {
   if (context.issues.length > 0) return;
   const { data, error } = serviceSpecSchema.safeParse(partsOf(context.value).program);
-  if (data) context.issues.push(...checkAbilities(data), ...checkModule(data));
+  const { inputs, outputs } = context.value;
+  if (data)
+    context.issues.push(...checkAbilities({ ...data, inputs, outputs }), ...checkModule(data));
   for (const { message, path } of error?.issues ?? [])
     context.issues.push({ code: 'custom', input: context.value, message, path });
 }

@@ -15,9 +15,12 @@ import { withoutFiles } from '../exec-chain.ts';
 import { fileFailure } from '../io-errors.ts';
 import type { RunAs } from '../launcher.ts';
 import { type DiskFormat, OVERLAY } from './qemu-arguments.ts';
-import { findOnNode } from './vm-runtime.ts';
+import { findOnNode, type GuestArchitecture } from './vm-runtime.ts';
 
-const HEADER_BYTES = 1024;
+/** The header of Multiboot can be anywhere in the first 8 KiB. */
+const HEADER_BYTES = 8192;
+const MULTIBOOT_MAGIC = Buffer.from('02b0ad1b', 'hex');
+const GZIP_MAGIC = '\x1f\x8b';
 const SECTOR_BYTES = 512;
 
 /** Offsets in the header (docs/interop/qcow2 of QEMU). */
@@ -31,10 +34,25 @@ export interface DiskImage {
   readonly bytes: number;
 }
 
-/** By the marks of the boot protocols for x86 and arm64. */
-export async function isLinuxKernel(path: string): Promise<boolean> {
+/**
+ * By the marks of the boot protocols. On x86-64 it rejects other files with `invalid_manifest`:
+ * QEMU would take them for a very old Linux, and the guest would hang without a word.
+ */
+export async function inspectKernel(
+  path: string,
+  architecture: GuestArchitecture,
+): Promise<{ readonly isLinux: boolean }> {
   const { header } = await readHeader(path);
-  return hasText(header, 0x202, 'HdrS') || hasText(header, 0x38, 'ARM\x64');
+  // For arm64, QEMU also loads compressed kernels and plain machine code.
+  if (architecture === 'aarch64')
+    return { isLinux: hasText(header, 0x38, 'ARM\x64') || hasText(header, 0, GZIP_MAGIC) };
+  const isLinux = hasText(header, 0x202, 'HdrS');
+  if (isLinux || hasText(header, 0, '\x7fELF') || header.includes(MULTIBOOT_MAGIC))
+    return { isLinux };
+  throw new CodedError(
+    'invalid_manifest',
+    'spec.kernel: the file is no kernel for x86-64; expected Linux, ELF or Multiboot',
+  );
 }
 
 /** Every file that is not in the format qcow2 is a raw image. Rejects with `invalid_manifest`. */
@@ -66,22 +84,24 @@ export async function inspectDisk(path: string): Promise<DiskImage> {
 export async function provideOverlay({ bytes }: DiskImage, runAs: RunAs): Promise<void> {
   const { folders, hostPath, user } = runAs;
   const overlay = hostPath(join(folders.work, OVERLAY));
-  const draft = `${overlay}.new`;
-  const qemuImg = existsSync(overlay) ? undefined : findOnNode('qemu-img');
-  if (qemuImg === null)
-    throw new CodedError('runtime_missing', 'qemu-img is not installed (package qemu-utils)');
   try {
-    if (qemuImg !== undefined) {
-      const [shell = '', ...words] = withoutFiles();
-      const command = [qemuImg, 'create', '-q', '-f', 'qcow2', draft, String(bytes)];
-      await promisify(execFile)(shell, [...words, ...command], { env: { LC_ALL: 'C' } });
-      await rename(draft, overlay);
-    }
+    if (!existsSync(overlay)) await createEmptyImage(overlay, bytes);
     if (user !== null) await chown(overlay, process.getuid?.() ?? 0, user.gid);
     await chmod(overlay, user === null ? 0o600 : 0o660);
   } catch (error) {
     throw fileFailure(error, overlay);
   }
+}
+
+async function createEmptyImage(path: string, bytes: number): Promise<void> {
+  const qemuImg = findOnNode('qemu-img');
+  if (qemuImg === null)
+    throw new CodedError('runtime_missing', 'qemu-img is not installed (package qemu-utils)');
+  const draft = `${path}.new`;
+  const [shell = '', ...words] = withoutFiles();
+  const command = [qemuImg, 'create', '-q', '-f', 'qcow2', draft, String(bytes)];
+  await promisify(execFile)(shell, [...words, ...command], { env: { LC_ALL: 'C' } });
+  await rename(draft, path);
 }
 
 async function readHeader(path: string): Promise<{ header: Buffer; size: number }> {

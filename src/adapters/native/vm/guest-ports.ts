@@ -2,7 +2,6 @@
  * Finds out whether a guest listens. QEMU accepts every connection to a forwarded port, and then
  * opens a second one to the guest. So a check connects, and asks QEMU about the second connection.
  */
-import { once } from 'node:events';
 import { connect } from 'node:net';
 import { sleep } from '../../../async/sleep.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -17,32 +16,38 @@ export async function isGuestListening(
   qmp: QmpClient,
   hostPort: number,
 ): Promise<boolean> {
+  const earlier = await listAccepted(qmp, hostPort);
   // A half-open connection stays in the table of QEMU, also if the guest closes it at once.
   const socket = connect({ host: '127.0.0.1', port: hostPort, allowHalfOpen: true });
-  let isRefused = false;
-  socket.on('error', () => undefined).resume();
-  socket.on('end', () => {
-    isRefused = true;
-  });
+  let isClosed = false;
+  const noteClosed = () => {
+    isClosed = true;
+  };
+  socket.on('error', noteClosed).on('end', noteClosed).resume();
   try {
     const endMs = clock.elapsedMs() + ANSWER_MS;
-    await once(socket, 'connect', { signal: AbortSignal.timeout(ANSWER_MS) });
     for (;;) {
-      const isLast = isRefused || clock.elapsedMs() >= endMs;
-      const table = await qmp.execute('human-monitor-command', { 'command-line': 'info usernet' });
-      if (hasAccepted(String(table), hostPort)) return true;
-      if (isLast) return false;
+      const [wasClosed, isLate] = [isClosed, clock.elapsedMs() >= endMs];
+      const accepted = await listAccepted(qmp, hostPort);
+      if (accepted.some((descriptor) => !earlier.includes(descriptor))) return true;
+      if (wasClosed) return false;
+      // The connection may have got the descriptor of an earlier one.
+      if (isLate) return accepted.length > 0;
       await sleep(clock, POLL_MS);
     }
-  } catch {
-    return false;
   } finally {
     socket.destroy();
   }
 }
 
-/** A row is `TCP[ESTABLISHED] 14 127.0.0.1 31234 10.0.2.15 80 0 0`, with the port of the node. */
-function hasAccepted(table: string, hostPort: number): boolean {
-  const rows = table.matchAll(/TCP\[(?:ESTABLISHED|CLOSE_WAIT)\] +\d+ +\S+ +(\d+) /g);
-  return [...rows].some(([, port]) => Number(port) === hostPort);
+/**
+ * The descriptors of the connections that the guest has accepted. A row of the table has the state,
+ * the descriptor and both ends: `TCP[ESTABLISHED] 14 127.0.0.1 31234 10.0.2.15 80 0 0`.
+ */
+async function listAccepted(qmp: QmpClient, hostPort: number): Promise<readonly string[]> {
+  const table = await qmp.execute('human-monitor-command', { 'command-line': 'info usernet' });
+  const rows = String(table).matchAll(/TCP\[(?:ESTABLISHED|CLOSE_WAIT)\] +(\d+) +\S+ +(\d+) /g);
+  return [...rows].flatMap(([, descriptor = '', port]) =>
+    Number(port) === hostPort ? descriptor : [],
+  );
 }

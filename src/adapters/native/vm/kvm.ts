@@ -40,7 +40,7 @@ export async function tryKvm(
   user: ServiceUser | null,
 ): Promise<KvmAccess> {
   const unusable = (reason: string) => ({ isUsable: false, reason }) as const;
-  if (architecture !== nodeArchitecture()) return unusable('they have another architecture');
+  if (architecture !== nodeArchitecture()) return unusable('the guest has another architecture');
   const device = statSync(DEVICE, { throwIfNoEntry: false });
   if (device === undefined) return unusable(`${DEVICE} does not exist`);
   const needsGroup = user !== null && (device.mode & OTHERS_READ_WRITE) !== OTHERS_READ_WRITE;

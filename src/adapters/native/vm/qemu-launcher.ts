@@ -23,7 +23,7 @@ import { portOf } from '../instance-ports.ts';
 import type { InstanceFolders, Launch, RunAs } from '../launcher.ts';
 import { writeScript } from '../script-file.ts';
 import { probeUser, type ServiceUser } from '../service-user.ts';
-import { inspectDisk, isLinuxKernel, provideOverlay } from './boot-files.ts';
+import { inspectDisk, inspectKernel, provideOverlay } from './boot-files.ts';
 import { deviceArguments } from './guest-devices.ts';
 import { isGuestListening } from './guest-ports.ts';
 import { type KvmAccess, tryKvm } from './kvm.ts';
@@ -144,7 +144,7 @@ async function prepareBoot(
   if (image !== null) await provideOverlay(image, runAs);
   const files = { firmware, disk: image?.format ?? null };
   if (kernel === undefined) return { ...files, kernel: null };
-  const isLinux = await isLinuxKernel(kernel);
+  const { isLinux } = await inspectKernel(kernel, architecture);
   const { commandLine = '' } = spec;
   return { ...files, kernel: { isLinux, hasInitrd: initrd !== undefined, commandLine } };
 }

@@ -1,6 +1,6 @@
 /**
- * The runtime `vm`: a guest of QEMU, which is the process of the instance (ADR 0037). This file only
- * looks for QEMU. The rest is loaded when a node first needs it.
+ * The runtime `vm`: a guest of QEMU, which is the process of the instance (ADR 0037). This file
+ * only looks for QEMU. The rest is loaded when a node first needs it.
  */
 import type { Runtime } from '../../../ports/runtime.ts';
 import { nodePath } from '../environment.ts';

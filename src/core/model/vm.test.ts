@@ -1,0 +1,50 @@
+import { describe, expect, it } from 'vitest';
+import { missingContents, withContents } from '../orchestrator/contents.ts';
+import { featuresFor } from './features.ts';
+import { API_VERSION, serviceSchema, serviceSpecSchema } from './service.ts';
+import { readSpec, SPEC_FORMAT, writeSpec } from './stored-spec.ts';
+import { checkProgram, taskSpecSchema } from './task.ts';
+import { validate } from './validation.ts';
+
+function problemsOf(outcome: ReturnType<typeof validate>): readonly string[] {
+  return outcome.ok ? [] : outcome.error.map(({ field, message }) => `${field}: ${message}`);
+}
+
+describe('the spec of a virtual machine', () => {
+  it.each([
+    [{}, /^spec.kernel: is missing; name an artifact/],
+    [{ kernel: 'a,file=/etc/shadow' }, /^spec.kernel: a name has/],
+    [{ disk: 'a', initrd: 'b' }, /^spec.initrd: needs a kernel/],
+    [{ disk: 'a', commandLine: 'quiet' }, /^spec.commandLine: needs a kernel/],
+    [{ kernel: 'a', commandLine: 'x'.repeat(5_000) }, /^spec.commandLine: /],
+    [{ kernel: 'a', ports: [{}] }, /^spec.ports\[0\].containerPort: is missing/],
+    [{ kernel: 'a', resources: { memory: 128 } }, /^spec.resources.memory: .* at least 16Mi/],
+    [{ kernel: 'a', artifacts: [{ name: 'b', path: 'kernel' }] }, /^spec.artifacts: runtime vm/],
+  ])('refuses wrong fields, case %#', (fields, problem) => {
+    const header = { apiVersion: API_VERSION, kind: 'Service', metadata: { name: 'web' } };
+    const outcome = validate(serviceSchema, { ...header, spec: { runtime: 'vm', ...fields } });
+    expect(problemsOf(outcome)).toEqual([expect.stringMatching(problem)]);
+  });
+
+  it('refuses the outputs of a task', () => {
+    const task = { runtime: 'vm', kernel: 'a', outputs: [{ path: 'a', object: 'a' }] };
+    expect(problemsOf(validate(taskSpecSchema.check(checkProgram), task))).toEqual([
+      expect.stringMatching(/^outputs: runtime vm cannot share files/),
+    ]);
+  });
+
+  it('reaches children with blobs in the place of names', () => {
+    const spec = serviceSpecSchema.parse({ runtime: 'vm', kernel: 'linux', disk: 'site' });
+    const blob = { sha256: 'a'.repeat(64), bytes: 1 };
+    const state = {
+      resource: (_: string, name: string) => ({ spec: { ...blob, folder: name === 'site' } }),
+    };
+    expect(missingContents(state, spec)).toEqual([
+      'a file for spec.disk in artifact site, which is a folder',
+    ]);
+    const sent = readSpec(writeSpec(withContents(state, spec)), SPEC_FORMAT);
+    expect(sent.blobs?.map(({ path }) => path)).toEqual(['kernel', 'disk']);
+    expect(missingContents({ resource: () => undefined }, sent)).toEqual([]);
+    expect(featuresFor(sent)).toContain('runtimes');
+  });
+});
