@@ -44,7 +44,7 @@ const MINIMAL: Readonly<Record<string, object>> = {
   process: { command: ['x'], uses: [{ service: 'x' }] },
   python: { script: 'x', uses: [{ service: 'x' }] },
   javascript: { script: 'x', uses: [{ service: 'x' }] },
-  vm: { kernel: 'x', ports: [{ containerPort: 80 }], files: [], objects: [] },
+  vm: { kernel: 'x', ports: [{ containerPort: 80, hostPort: 80 }], files: [], objects: [] },
   wasm: { module: 'x', artifacts: [{ name: 'x', path: 'x' }] },
   container: {
     ...{ image: 'x', uses: [{ service: 'x' }], mounts: [{ source: '/a', target: '/b' }] },
@@ -111,6 +111,7 @@ test.each(RUNTIMES)('what the page says to be the default is: %s', (runtime) => 
       !runtimes.includes(runtime) ||
       (runtime === 'wasm' &&
         /^spec\.(ports|selfOrganising|objects|publish|health|uses)/.test(field)) ||
+      (runtime === 'vm' && /^spec\.(files|objects|uses)/.test(field)) ||
       /^spec\.(ports|mounts|configs|secrets|files|artifacts|objects|uses|publish)$/.test(field)
     )
       continue;

@@ -343,31 +343,45 @@ export function runtimeConformance(
       },
     );
 
-    it('R8: gives a program files and folders, whose sources it cannot change', async () => {
-      const { files = [], ...program } = fixture.programs.printFile();
-      const [{ path } = { path: '' }] = files;
-      const source = join(base, 'artifact');
-      await mkdir(join(base, 'folder/inner'), { recursive: true });
-      await writeFile(join(base, 'folder/inner/file'), 'inside');
-      await writeFile(source, 'one\n');
-      for (const file of [source, join(base, 'folder/inner/file')]) await chmod(file, 0o555);
-      const artifacts = [
-        { path, source },
-        { path: `${path}.folder`, source: join(base, 'folder') },
-      ];
-      const { request } = await node.start('web-1', program, undefined, { artifacts });
-      await node.linesUntil('web-1', (line) => line === 'one');
-      const script = `echo two > ${path}; cat ${path}.folder/inner/file`;
-      if (can('execute'))
-        expect((await node.execute(request, script)).lines.at(-1)).toContain('inside');
-      expect(await readFile(source, 'utf8')).toBe('one\n');
+    itCan('useFiles')(
+      'R8: gives a program files and folders, whose sources it cannot change',
+      async () => {
+        const { files = [], ...program } = fixture.programs.printFile();
+        const [{ path } = { path: '' }] = files;
+        const source = join(base, 'artifact');
+        await mkdir(join(base, 'folder/inner'), { recursive: true });
+        await writeFile(join(base, 'folder/inner/file'), 'inside');
+        await writeFile(source, 'one\n');
+        for (const file of [source, join(base, 'folder/inner/file')]) await chmod(file, 0o555);
+        const artifacts = [
+          { path, source },
+          { path: `${path}.folder`, source: join(base, 'folder') },
+        ];
+        const { request } = await node.start('web-1', program, undefined, { artifacts });
+        await node.linesUntil('web-1', (line) => line === 'one');
+        const script = `echo two > ${path}; cat ${path}.folder/inner/file`;
+        if (can('execute'))
+          expect((await node.execute(request, script)).lines.at(-1)).toContain('inside');
+        expect(await readFile(source, 'utf8')).toBe('one\n');
+      },
+    );
+
+    it('R9: gives a program secrets as variables', async () => {
+      const secrets: InstanceSecrets = {
+        env: { PASSWORD: 'x', OWN: 'x' },
+        imageLogin: null,
+        writeFiles: () => ({ folders: [], changed: [] }),
+      };
+      await node.start('env-1', fixture.programs.environment({ OWN: '1' }), secrets);
+      const lines = await node.linesUntil('env-1', (line) => line === 'end');
+      expect(lines).toEqual(expect.arrayContaining(['PASSWORD=x', 'OWN=1']));
     });
 
-    it('R9: gives a program secrets as variables and as files, and changes the files', async () => {
+    itCan('useFiles')('R9: gives a program secrets as files, and changes the files', async () => {
       const { files = [], ...program } = fixture.programs.printFile();
       const memory = new TmpfsSecretFiles(node.uid);
       const secretsOf = (id: string, text: string): InstanceSecrets => ({
-        env: { PASSWORD: text, OWN: text },
+        env: {},
         imageLogin: null,
         writeFiles: (owner) =>
           memory.write(
@@ -376,14 +390,6 @@ export function runtimeConformance(
             owner,
           ),
       });
-      await node.start(
-        'env-1',
-        fixture.programs.environment({ OWN: '1' }),
-        secretsOf('env-1', 'x'),
-      );
-      const lines = await node.linesUntil('env-1', (line) => line === 'end');
-      expect(lines).toEqual(expect.arrayContaining(['PASSWORD=x', 'OWN=1']));
-
       const { request } = await node.start('web-1', program, secretsOf('web-1', 'one'));
       await node.linesUntil('web-1', (line) => line === 'one');
       if (can('receiveSignals')) {
@@ -503,7 +509,7 @@ export function runtimeConformance(
       expect(await node.lines('task-1', { follow: true, ended: AbortSignal.abort() })).toEqual([]);
     });
 
-    it('R13: reads a file that the program has written, but no link', async () => {
+    itCan('useFiles')('R13: reads a file that the program has written, but no link', async () => {
       const folder = name === 'container' ? '/out' : 'out';
       await node.start('write-1', fixture.programs.write(folder));
       await until('it has ended', () => node.exitsOf('write-1').length === 1);

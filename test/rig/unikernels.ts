@@ -4,7 +4,7 @@
  */
 
 /** 32-bit x86 instructions that work at any address. */
-export type Step = Buffer;
+export type Instructions = Buffer;
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 
@@ -15,7 +15,7 @@ function words(...values: readonly number[]): Buffer {
 }
 
 /** Writes the text to the first serial port. */
-export function print(text: string): Step {
+export function print(text: string): Instructions {
   const bytes = Buffer.from(text);
   return Buffer.concat([
     ...[hex('e8'), words(bytes.length), bytes], // call over the text, which pushes its address
@@ -26,9 +26,9 @@ export function print(text: string): Step {
 }
 
 /** Waits for the next interrupt of the timer, which comes every 55 ms. */
-export const pause: Step = hex('f4');
+export const pause: Instructions = hex('f4');
 
-export function repeat(count: number, step: Step): Step {
+export function repeat(count: number, step: Instructions): Instructions {
   return Buffer.concat([
     ...[hex('bb'), words(count)], // mov ebx, count
     step,
@@ -37,16 +37,16 @@ export function repeat(count: number, step: Step): Step {
 }
 
 /** From now on, the ACPI chip notes a press of the power button. */
-export const enablePowerButton: Step = hex('66 ba 0206 66 b8 0001 66 ef'); // out 0x602, 0x100
+export const enablePowerButton: Instructions = hex('66 ba 0206 66 b8 0001 66 ef'); // out 0x602, 0x100
 
 /** hlt; in ax, 0x600; test ah, 1; jz back */
-export const awaitPowerButton: Step = hex('f4 66 ba 0006 66 ed f6 c4 01 74 f4');
+export const awaitPowerButton: Instructions = hex('f4 66 ba 0006 66 ed f6 c4 01 74 f4');
 
 /** out 0x604, 0x2000. The machine stops a moment later. */
-export const powerOff: Step = hex('66 ba 0406 66 b8 0020 66 ef');
+export const powerOff: Instructions = hex('66 ba 0406 66 b8 0020 66 ef');
 
 /** Writes the code to the port of `isa-debug-exit`. */
-export function exit(code: number): Step {
+export function exit(code: number): Instructions {
   return Buffer.from([0xb0, code, 0xe6, 0xf4]); // mov al, code; out 0xf4, al
 }
 
@@ -59,7 +59,7 @@ const TIMER_VECTOR = 8;
 const [HANDLER, TABLE_POINTER, TABLE, ENTRY] = [BASE + 32, BASE + 40, BASE + 48, BASE + 120];
 
 /** An x86 kernel that carries out the steps and then stays idle. */
-export function unikernel(...steps: readonly Step[]): Buffer {
+export function unikernel(...steps: readonly Instructions[]): Buffer {
   return Buffer.concat([
     words(MAGIC, FLAGS, -MAGIC - FLAGS, BASE, BASE, 0, 0, ENTRY),
     hex('50 b0 20 e6 20 58 cf 00'), // the handler: acknowledge the interrupt; iret
