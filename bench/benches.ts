@@ -129,6 +129,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./tasks/tasks.ts')).tasks,
   },
   {
+    name: 'vm',
+    summary: 'start of a virtual machine to its first line; QEMU alone for comparison',
+    load: async () => (await import('./vm.ts')).vm,
+  },
+  {
     name: 'append',
     summary: 'appends per second of three replicas, and their latency; etcd for comparison',
     load: async () => (await import('./append.ts')).append,
