@@ -1,9 +1,9 @@
 #!/bin/sh
-# Puts Debian's cloud kernel and a few of its modules into a cache, for the virtual machines of the
-# tests. It installs nothing. Prints the folder.
+# Puts Debian's cloud kernel and a few of its modules into a folder, unless that exists: by default
+# the cache for the virtual machines of the tests. It installs nothing. Prints the folder.
 set -eu
 
-cache=/var/cache/tendril-tests/guest-kernel
+cache=${1:-/var/cache/tendril-tests/guest-kernel}
 # In the order in which a guest loads them. Newer kernels have some of them built in.
 modules='virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci
 failover net_failover virtio_net virtio_blk virtio_console qemu_fw_cfg evdev button'
@@ -20,7 +20,7 @@ if [ ! -d "$cache" ]; then
   cd "$scratch"
   # The package lists may be absent or old.
   { download 2>/dev/null || { apt-get update -qq && download; }; } >&2 || {
-    echo "The tests need Debian's package linux-image-cloud-amd64, which apt-get cannot download." >&2
+    echo "apt-get cannot download Debian's package linux-image-cloud-amd64." >&2
     exit 1
   }
   dpkg-deb -x ./*.deb package
