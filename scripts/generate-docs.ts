@@ -69,6 +69,7 @@ function shellOf(stdout: Shell['stdout']): Shell {
     python: unused,
     latency: unused,
     containers: unused,
+    virtualMachines: unused,
     storedDecisions: unused,
   };
 }
