@@ -22,6 +22,11 @@ export function bootArtifactsOf(spec: VmFields): { name: string; path: BootFile 
   });
 }
 
+/** The names of the boot files, from the spec that a cluster has got from its parent. */
+export function bootNamesOf(blobs: readonly { readonly name: string; readonly path: string }[]) {
+  return Object.fromEntries(blobs.map(({ name, path }) => [path, name]));
+}
+
 export function checkVm(
   spec: VmFields & {
     readonly ports: readonly { readonly containerPort?: number | undefined }[];

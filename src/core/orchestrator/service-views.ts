@@ -1,8 +1,10 @@
 /** What the API shows of services: their phase, the reason for it, and their versions. */
+
 import { must } from '../base/assert.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { changedFields } from '../model/spec-change.ts';
 import type { ServicePhase, ServiceView, VersionView } from '../model/views.ts';
+import { bootNamesOf } from '../model/vm.ts';
 import { isUpdatingCopies } from './copy-updates.ts';
 import { isForEachPlace } from './places.ts';
 import type { InstanceRecord, ServiceRecord, VersionRecord } from './records.ts';
@@ -35,7 +37,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
 
 /** Without secrets, which the spec of an instance of the parent contains. */
 function shownSpec({ sealed: _, ...spec }: ServiceSpec): ServiceSpec {
-  return spec;
+  return spec.runtime === 'vm' && spec.blobs ? { ...spec, ...bootNamesOf(spec.blobs) } : spec;
 }
 
 /** With an instance for each place, each one has a record, also while its child is offline. */
