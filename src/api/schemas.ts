@@ -141,6 +141,8 @@ export const migrateBodySchema = z.strictObject({
   cluster: z.optional(nameSchema),
   /** `n2`, for a node of a cluster together with `cluster`; or `garching/n2`. */
   node: z.optional(nodeParamsSchema.shape.name),
+  /** Moves a running virtual machine with its memory and its disk. */
+  live: z.optional(z.boolean()),
 });
 export const cordonBodySchema = z.strictObject({ cordoned: z.boolean() });
 export const drainBodySchema = z.strictObject({ draining: z.boolean() });

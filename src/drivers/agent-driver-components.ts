@@ -1,3 +1,4 @@
+import type { AgentEffect, AgentInput } from '../core/agent/contract.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { MachineDevices } from '../ports/devices.ts';
 import type { HostPorts } from '../ports/host-ports.ts';
@@ -18,6 +19,8 @@ import type { ParentLinkComponents } from './parent-link.ts';
 import type { SecretOpenerComponents } from './secret-opener.ts';
 import type { ServiceProxySupport } from './service-proxy.ts';
 import type { TaskSupport } from './task-loader.ts';
+
+export type MigrationEffect = Extract<AgentEffect, { type: 'migrateInstance' | 'endMigration' }>;
 
 export interface AgentDriverComponents {
   readonly clock: Clock;
@@ -40,6 +43,8 @@ export interface AgentDriverComponents {
   readonly networkRules: NetworkRules;
   readonly objects: ObjectSocketSupport;
   readonly volumes: VolumeFolders;
+  /** Missing on simulated nodes, which have no virtual machines. */
+  readonly migrate?: (effect: MigrationEffect, take: (input: AgentInput) => void) => Promise<void>;
   readonly devices: MachineDevices;
   readonly logger: Logger;
   readonly onStreamRequest: (id: string) => void;

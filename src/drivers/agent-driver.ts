@@ -319,6 +319,10 @@ export class AgentDriver {
       case 'measureUsage':
         this.#handleOutcome(this.#usage.measure(effect.assignments));
         return;
+      case 'migrateInstance':
+      case 'endMigration':
+        this.#components.migrate?.(effect, (input) => this.#handle(input)).catch(this.#failed);
+        return;
       case 'stopInstance':
         this.#handleOutcome(this.#runner.stop(effect));
         return;

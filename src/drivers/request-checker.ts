@@ -1,4 +1,5 @@
 /** Answers requests that need no entry of the log: most of them cannot succeed. */
+
 import { limits } from '../core/base/limits.ts';
 import { ok, type Result, refused } from '../core/base/result.ts';
 import { TokenBucket } from '../core/base/token-bucket.ts';
@@ -10,6 +11,7 @@ import type { ServiceSpec } from '../core/model/service.ts';
 import type { DeclaredTask, TaskSchedule } from '../core/model/task.ts';
 import type { ChildView } from '../core/model/views.ts';
 import { clustersWithOwnServices } from '../core/orchestrator/child-formations.ts';
+import { stateOf } from '../core/orchestrator/views.ts';
 import type { Clock } from '../ports/clock.ts';
 import { certificateProblems } from './certificate-check.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
@@ -30,6 +32,8 @@ export interface RequestCheckerComponents {
   readonly cipher: () => SecretCipher | null;
 }
 
+type MigrateRequest = Extract<ClientRequest, { type: 'migrateInstance' }>;
+
 export class RequestChecker {
   readonly #components: RequestCheckerComponents;
   /** The node in this process. Null if it runs no work. */
@@ -48,7 +52,8 @@ export class RequestChecker {
 
   /** Null: the request goes to the log. */
   answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
-    if (request.type === 'migrateInstance') return this.#checkTarget(request);
+    if (request.type === 'migrateInstance')
+      return this.#checkRunning(request) ?? this.#checkTarget(request);
     if (request.type === 'applyResource' && request.kind === 'Task')
       return this.#checkSchedule(request.spec as DeclaredTask);
     if (request.type === 'deleteResource' && request.kind === 'Topology')
@@ -133,13 +138,18 @@ export class RequestChecker {
     return refused({ code: 'limit_reached', what: 'instances that users start', details: [] });
   }
 
-  #checkTarget({
-    cluster,
-    node,
-  }: Extract<ClientRequest, { type: 'migrateInstance' }>): Result<
-    RequestOutcome,
-    RequestRefusal
-  > | null {
+  /** The log does not contain the state of an instance. */
+  #checkRunning({ instance, live }: MigrateRequest): Result<RequestOutcome, RequestRefusal> | null {
+    const { clock, driver } = this.#components;
+    const record = driver.core.state.instances.get(instance);
+    if (!live || !record) return null;
+    const { state } = stateOf(record, driver.core.viewContext(clock.nowMs()));
+    if (state === 'RUNNING' || state === 'MIGRATING') return null;
+    const what = `instance ${instance} is not running (${state}), so it cannot move live`;
+    return refused({ code: 'conflict', what, details: [] });
+  }
+
+  #checkTarget({ cluster, node }: MigrateRequest): Result<RequestOutcome, RequestRefusal> | null {
     const children =
       cluster === undefined
         ? this.#components.children()

@@ -1,4 +1,5 @@
 /** Connects the instances of this node with others. Most of it is loaded for the first one. */
+
 import type { Duplex } from 'node:stream';
 import { listenToDatagrams } from '../adapters/streams/datagrams.ts';
 import { join } from '../adapters/streams/join.ts';
@@ -6,6 +7,8 @@ import { type Listener, listenLocally, listenToPeers } from '../adapters/streams
 import type { Agent } from '../core/agent/agent.ts';
 import { levelOf } from '../core/base/ids.ts';
 import type { ConnectionView } from '../core/model/connections.ts';
+import { CodedError } from '../core/model/errors.ts';
+import { isSwitchingOver } from '../core/model/live-migration.ts';
 import type { HostCertificates } from '../drivers/host-certificates.ts';
 import type { ServiceProxySupport } from '../drivers/service-proxy.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -13,7 +16,7 @@ import type {
   ConnectedInstances,
   NodeConnections,
   NodeConnectionsComponents,
-  ServeDebug,
+  OtherStreams,
 } from './node-connections.ts';
 import { allowOptimiser } from './optimiser.ts';
 
@@ -50,7 +53,7 @@ export class AgentConnections {
     this.#open = openConnections;
     this.#init = init;
     this.support = {
-      connect: async (...use) => (await this.#opened()).connect(...use),
+      connect: async (...use) => (await this.opened()).connect(...use),
       forget: (instance) => void this.#opening?.then((opened) => opened.forget(instance)),
       readRemoteUsers: async () => (await this.#opening)?.remoteUsers.read() ?? new Map(),
       listen: listenForBoth,
@@ -62,13 +65,13 @@ export class AgentConnections {
     const { peerPort } = this.#init;
     if (peerPort === 0) return;
     this.#peers = await listenToPeers(peerPort, async (socket) =>
-      (await this.#opened()).servePeer(socket),
+      (await this.opened()).servePeer(socket),
     );
   }
 
   /** Serves the orchestrator, over a connection that this node has dialled. */
-  async serve(socket: Duplex, head: Buffer, serveDebug: ServeDebug): Promise<void> {
-    (await this.#opened()).serveOrchestrator(socket, head, serveDebug);
+  async serve(socket: Duplex, head: Buffer, others: OtherStreams): Promise<void> {
+    (await this.opened()).serveOrchestrator(socket, head, others);
   }
 
   async views(): Promise<readonly ConnectionView[]> {
@@ -80,7 +83,7 @@ export class AgentConnections {
     (await this.#opening)?.close();
   }
 
-  #opened(): Promise<NodeConnections> {
+  opened(): Promise<NodeConnections> {
     const { address, agent, certificates, peerPort } = this.#init;
     if (this.#opening === null) allowOptimiser();
     this.#opening ??= this.#open({
@@ -125,6 +128,8 @@ function connectedInstances(
         (one) => one.protocol === protocol && (wanted === undefined || one.name === wanted),
       );
       const report = agent().reports.get(id);
+      if (isSwitchingOver(report?.migration))
+        throw new CodedError('unavailable', `${id} is switching over to another node`);
       // Other nodes may have an old list, with an instance that stops or fails its checks.
       if (report?.state !== 'RUNNING' || report.ready === false) return undefined;
       return report.endpoints.find(({ name }) => name === port?.name);

@@ -50,6 +50,7 @@ import type { Detection, LogQuery, Runtime } from '../ports/runtime.ts';
 import type { Store } from '../ports/store.ts';
 import { AgentConnections, type OpenConnections } from './agent-connections.ts';
 import type { RequestParent } from './membership.ts';
+import { MigrationLoader } from './migration-loader.ts';
 import { NodeLogs } from './node-logs.ts';
 import { ownAddress } from './own-address.ts';
 import type { Profile } from './profile.ts';
@@ -123,8 +124,17 @@ export async function startAgent(
     peerPort: settings.profile.peerPort ?? 0,
     address: () => addressOf(settings),
   });
-  const driver = await createDriver(
-    { ...components, cleaner, images, removedOutputs, services: connections.support },
+  const migrations = new MigrationLoader(
+    {
+      clock,
+      logger,
+      connections: () => connections.opened(),
+      vmRuntime: () => driver.runtime('vm'),
+    },
+    settings.machine.directory,
+  );
+  const driver: AgentDriver = await createDriver(
+    { ...components, cleaner, images, migrations, removedOutputs, services: connections.support },
     settings,
     runtimes,
     available,
@@ -148,12 +158,16 @@ export async function startAgent(
     fetchBlob: (blob) => driver.artifacts.fetch(blob),
     removeVolume: (owner, name) => driver.removeVolume(owner, name),
     serveTunnel: (socket, head) =>
-      connections.serve(socket, head, (request) => void debug().then((one) => one.serve(request))),
+      connections.serve(socket, head, {
+        serveDebug: (request) => void debug().then((one) => one.serve(request)),
+        serveMigration: (request) => void migrations.load().then((one) => one.serve(request)),
+      }),
     top: async () => (await debug()).top(),
     connections: () => connections.views(),
     stop: async () => {
       cleaner.close();
       logs.close();
+      await migrations.close();
       await removedOutputs.close();
       await driver.close();
       await connections.stop();
@@ -171,12 +185,14 @@ async function createDriver(
     request,
     cleaner,
     images,
+    migrations,
     removedOutputs,
     services,
   }: AgentComponents & {
     readonly services: ServiceProxySupport;
     readonly cleaner: ImageCleaner;
     readonly images: PulledImages;
+    readonly migrations: MigrationLoader;
     readonly removedOutputs: RemovedOutputs;
   },
   settings: AgentSettings,
@@ -202,6 +218,7 @@ async function createDriver(
       openLatencyProbe: () => openProbe(logger),
       removedOutputs,
       services,
+      migrate: async (...order) => (await migrations.load()).perform(...order),
       networkRules: new Nftables(machine.uid),
       startNotes: new FileStartNotes(join(directory, 'starts.json'), software),
       hostPorts: new OsHostPorts(),

@@ -1,4 +1,5 @@
 /** The connections of a node's instances with services, and of others with its instances. */
+
 import { randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { dialUdp } from '../adapters/streams/datagrams.ts';
@@ -7,6 +8,7 @@ import { join } from '../adapters/streams/join.ts';
 import { KeptTunnel } from '../adapters/streams/kept-tunnel.ts';
 import {
   acceptTunnel,
+  type OpenedStream,
   type StreamRequest,
   serveTunnel,
   type Tunnel,
@@ -32,6 +34,7 @@ import {
 } from '../core/model/connections.ts';
 import { DEBUG_HEADER } from '../core/model/debug.ts';
 import { CodedError } from '../core/model/errors.ts';
+import { MIGRATION } from '../core/model/live-migration.ts';
 import type { Endpoint } from '../core/model/messages.ts';
 import type { HostCertificate } from '../core/model/secrets.ts';
 import type { PortProtocol, ServiceSpec } from '../core/model/service.ts';
@@ -40,7 +43,10 @@ import { ServiceConnections } from './service-connections.ts';
 
 /** What the agent knows of its instances. */
 export interface ConnectedInstances {
-  /** Where this instance of the node listens. Undefined: it is not ready, or has no such port. */
+  /**
+   * Where this instance of the node listens. Undefined: it is not ready, or has no such port.
+   * Throws `unavailable` while it switches over to another node, so that the client tries again.
+   */
   endpointOf(instance: string, port: TargetPort): Endpoint | undefined;
   /** Those of the service on this node, if the same orchestrator has declared both services. */
   instancesHere(instance: string, service: string): readonly string[];
@@ -52,7 +58,11 @@ export interface ConnectedInstances {
   certificateFor(instance: string, host: string): HostCertificate | null;
 }
 
-export type ServeDebug = (request: StreamRequest) => void;
+/** Serve the streams from the orchestrator that are no connections of services. */
+export interface OtherStreams {
+  readonly serveDebug: (request: StreamRequest) => void;
+  readonly serveMigration: (request: StreamRequest) => void;
+}
 
 export interface NodeConnectionsComponents {
   readonly clock: Clock;
@@ -96,6 +106,15 @@ export class NodeConnections {
     return this.#connectionsOf(service, service).connect('nearest', port);
   }
 
+  /** To the orchestrator, for a live migration. Rejects with a `CodedError`. */
+  async openStream(headers: Record<string, string>): Promise<OpenedStream> {
+    return (await this.#tunnel.get()).open(headers);
+  }
+
+  get identity(): ChildIdentity {
+    return this.#components.identity();
+  }
+
   #connectionsOf(instance: string, service: string): ServiceConnections {
     const ofInstance = this.#used.get(instance) ?? new Map<string, ServiceConnections>();
     this.#used.set(instance, ofInstance);
@@ -121,9 +140,10 @@ export class NodeConnections {
   }
 
   /** Serves the orchestrator, over a connection that this node has dialled. */
-  serveOrchestrator(socket: Duplex, head: Buffer, serveDebug?: ServeDebug): void {
+  serveOrchestrator(socket: Duplex, head: Buffer, others?: OtherStreams): void {
     acceptTunnel(socket, head, (request) => {
-      if (serveDebug && DEBUG_HEADER in request.headers) serveDebug(request);
+      if (others && DEBUG_HEADER in request.headers) others.serveDebug(request);
+      else if (others && MIGRATION in request.headers) others.serveMigration(request);
       else this.#acceptSession(request);
     });
   }

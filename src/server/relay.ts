@@ -2,6 +2,7 @@
  * Passes the connections of services on between the children of this orchestrator, and to its
  * parent (ADR 0031). The nodes at both ends encrypt them, so the relay cannot read them (U2).
  */
+import type { OutgoingHttpHeaders } from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { join } from '../adapters/streams/join.ts';
 import { KeptTunnel } from '../adapters/streams/kept-tunnel.ts';
@@ -26,6 +27,8 @@ import {
 } from '../core/model/connections.ts';
 import { DEBUG_HEADER } from '../core/model/debug.ts';
 import { CodedError } from '../core/model/errors.ts';
+import { MIGRATION } from '../core/model/live-migration.ts';
+import { routeFromParent, routeFromSource } from '../core/orchestrator/migration-routes.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import type { InstanceRecord } from '../core/orchestrator/records.ts';
 import {
@@ -33,14 +36,13 @@ import {
   findInstance,
   findUsedService,
   readyCopies,
-  readyInstances,
+  readyForUsers,
   runsOnDemand,
   type ServiceUse,
   standsFor,
   targetsFor,
   targetsOf,
 } from '../core/orchestrator/used-services.ts';
-import type { ViewContext } from '../core/orchestrator/views.ts';
 import type { OrchestratorDriver } from '../drivers/orchestrator-driver.ts';
 import type { Clock } from '../ports/clock.ts';
 import { type ChildDialer, dialChild } from './dial-child.ts';
@@ -111,7 +113,8 @@ export class Relay implements Subsystem {
         textOf(request.headers[name]),
       );
       const use = { child, instance, service };
-      if (service.startsWith(ABOVE))
+      if (MIGRATION in request.headers) this.#answer(request, () => this.#migrate(child, request));
+      else if (service.startsWith(ABOVE))
         this.#serveUser(request, textOf(request.headers[KEY]), () =>
           this.#context().published.findFor(child, service),
         );
@@ -293,8 +296,7 @@ export class Relay implements Subsystem {
 
   async #connect(use: ServiceUse, target: string, request: StreamRequest): Promise<OpenedStream> {
     const { state } = this.#components.core;
-    const { record } = must(state.children.get(use.child), use.child);
-    const key = record.kind === 'node' ? record.publicKeyFingerprint : textOf(request.headers[KEY]);
+    const key = this.#keyOf(use.child, request);
     if (target.startsWith(ABOVE)) {
       const { assignment, instances } = findUsedService(this.#context(), use);
       // The name means the service of this site, not one of the parent with the same name (U1).
@@ -312,9 +314,28 @@ export class Relay implements Subsystem {
     return this.#connectTo(instance, key, target);
   }
 
+  /** From the source of a live migration, towards its target (ADR 0038). */
+  async #migrate(child: string, request: StreamRequest): Promise<OpenedStream> {
+    const source = textOf(request.headers[INSTANCE]) ?? '';
+    const next = routeFromSource(this.#components.core.state, child, source);
+    const key = this.#keyOf(child, request);
+    if (typeof next !== 'string') return this.#openAt(next, { [KEY]: key, [MIGRATION]: '1' });
+    return (await this.#toParent.get()).open({ [INSTANCE]: next, [KEY]: key, [MIGRATION]: '1' });
+  }
+
+  /** Of the node that has opened the stream. A cluster names it. */
+  #keyOf(child: string, { headers }: StreamRequest): string | undefined {
+    const { record } = must(this.#components.core.state.children.get(child), child);
+    return record.kind === 'node' ? record.publicKeyFingerprint : textOf(headers[KEY]);
+  }
+
   /** With the chosen copy of the instance that the parent means, or else with any. */
   async #fromParent({ headers }: StreamRequest): Promise<OpenedStream> {
     const assignment = textOf(headers[INSTANCE]) ?? '';
+    if (MIGRATION in headers) {
+      const successor = routeFromParent(this.#components.core.state, assignment);
+      return this.#openAt(successor, { [KEY]: textOf(headers[KEY]), [MIGRATION]: '1' });
+    }
     const target = textOf(headers[TARGET]) ?? assignment;
     const copies = readyCopies(this.#context(), assignment).filter(
       ({ id }) => standsFor(id, target) || standsFor(target, id),
@@ -330,14 +351,17 @@ export class Relay implements Subsystem {
   }
 
   /** `target`: as in `standsFor`. */
-  async #connectTo(
+  #connectTo(instance: InstanceRecord, key: string | undefined, target = instance.id) {
+    return this.#openAt(instance, { [KEY]: key, [TARGET]: target });
+  }
+
+  async #openAt(
     { child, id }: InstanceRecord,
-    key: string | undefined,
-    target = id,
+    headers: OutgoingHttpHeaders,
   ): Promise<OpenedStream> {
     const name = must(child, `the child of ${id}`);
     const tunnel = await this.#tunnelTo(name).get();
-    const opened = await tunnel.open({ [INSTANCE]: id, [KEY]: key, [TARGET]: target });
+    const opened = await tunnel.open({ ...headers, [INSTANCE]: id });
     const { record } = must(this.#components.core.state.children.get(name), name);
     if (record.kind === 'cluster') return opened;
     return { ...opened, headers: { [KEY]: record.publicKeyFingerprint } };
@@ -360,11 +384,6 @@ export class Relay implements Subsystem {
     const { clock, core } = this.#components;
     return core.viewContext(clock.nowMs());
   }
-}
-
-/** `service`: as in `PublishedPort`. */
-function readyForUsers(context: ViewContext, service: string): readonly InstanceRecord[] {
-  return context.published.runningHere(service).flatMap((key) => readyInstances(context, key));
 }
 
 function textOf(header: string | string[] | undefined): string | undefined {

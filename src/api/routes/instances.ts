@@ -80,7 +80,8 @@ function migrateRoute(api: Api, context: RouteContext): void {
       schema: {
         operationId: 'migrateInstance',
         summary: 'Moves an instance: a new one starts, then the old one stops (MIGRATE in edgeIO)',
-        description: 'Without a cluster or a node, it moves to any other node.',
+        description:
+          'Without a cluster or a node, it moves to any other node. With live=true, a virtual machine keeps its memory and its disk; the field `migration` of the instance shows the progress.',
         tags,
         params: instanceParamsSchema,
         body: migrateBodySchema,
@@ -90,10 +91,12 @@ function migrateRoute(api: Api, context: RouteContext): void {
     },
     (request) => {
       const { id } = request.params;
+      const { live, ...target } = request.body;
       return submit(context, request, {
         type: 'migrateInstance',
         instance: id,
-        ...migrationTarget(request.body),
+        ...migrationTarget(target),
+        ...(live && { live }),
       });
     },
   );

@@ -183,7 +183,7 @@ export class ApiClient {
 
   migrate(
     id: string,
-    target: { readonly cluster?: string; readonly node?: string },
+    target: { readonly cluster?: string; readonly node?: string; readonly live?: boolean },
   ): Promise<ApplyOutcome> {
     return this.#write(
       outcomeSchema,

@@ -10,6 +10,7 @@ import type { Shell } from '../shell.ts';
 
 interface MigrateFlags extends WaitFlags {
   readonly to?: string;
+  readonly live?: boolean;
 }
 
 interface MigrationPlace {
@@ -32,6 +33,10 @@ export function register(program: Command, shell: Shell): void {
       'node, cluster or CLUSTER/NODE; if a node and a cluster have the same name: node/NAME or ' +
         'cluster/NAME (default: any other node)',
       checkPlace,
+    )
+    .option(
+      '--live',
+      'move a running virtual machine with its memory and disk, and wait until it has arrived',
     );
   addWaitOptions(command, 'the new instance runs');
   addExamples(
@@ -39,11 +44,13 @@ export function register(program: Command, shell: Shell): void {
     'tendril migrate web-3 --to n2',
     'tendril migrate web-3 --to garching --wait',
     'tendril migrate web-3 --to garching/n2',
+    'tendril migrate machine-1 --to n2 --live',
   ).action(async (instance: string, flags: MigrateFlags, called: Command) => {
     const id = nameOf('instance', instance);
     await withClient(shell, called, async (client) => {
       const { service, child, node: path } = await client.instance(id);
       const place = flags.to === undefined ? {} : await resolvePlace(client, flags.to);
+      if (flags.live) return migrateLive(client, shell, id, place);
       await client.migrate(id, place);
       const effect = isThere(child, path, place) ? 'stays on' : 'is migrating to';
       shell.stdout.write(
@@ -54,6 +61,15 @@ export function register(program: Command, shell: Shell): void {
       await waitForServices(client, shell, [service], flags.timeout);
     });
   });
+}
+
+async function migrateLive(client: ApiClient, shell: Shell, id: string, place: MigrationPlace) {
+  await client.migrate(id, { ...place, live: true });
+  const { followMigration } = await import('../follow-migration.ts');
+  const { id: successor, migration, node } = await followMigration(client, shell, id);
+  const pause =
+    migration?.pauseMs === undefined ? '' : `; it was paused for ${migration.pauseMs} ms`;
+  shell.stdout.write(`instance/${id} runs on as ${successor} on ${node}${pause}\n`);
 }
 
 /** `path`: of the node, such as `garching/n2`. */

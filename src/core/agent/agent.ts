@@ -164,6 +164,10 @@ export class Agent {
       case 'filesChanged':
         lifecycle.filesChanged(input.id);
         return;
+      case 'migrationProgressed':
+      case 'migrationEnded':
+        lifecycle.migrationChanged(input, nowMs);
+        return;
       case 'instanceExited':
         lifecycle.exited(input.id, input.exitCode, input.reason, nowMs);
         return;

@@ -6,6 +6,7 @@
 import type { Result } from '../base/result.ts';
 import type { DeviceReport } from '../model/devices.ts';
 import type { CheckKind } from '../model/health.ts';
+import type { MigrationOrder, MigrationReport } from '../model/live-migration.ts';
 import type { Assignment, DesiredMessage, Endpoint, UpMessage } from '../model/messages.ts';
 import type { ContentsReport } from '../model/node-contents.ts';
 import type { NodeUse } from '../model/node-use.ts';
@@ -76,6 +77,9 @@ export type AgentInput =
       readonly reason: string;
     }
   | { readonly type: 'filesChanged'; readonly id: string }
+  | { readonly type: 'migrationProgressed'; readonly id: string; readonly report: MigrationReport }
+  /** Answers `endMigration`. */
+  | { readonly type: 'migrationEnded'; readonly id: string; readonly isRunning: boolean }
   | { readonly type: 'instanceStopped'; readonly id: string }
   | { readonly type: 'instanceRemoved'; readonly id: string }
   /**
@@ -154,6 +158,10 @@ export type AgentEffect =
       readonly runtime: RuntimeName;
       readonly graceMs: number;
     }
+  /** Begins the part of this node in a live migration, or cancels it. */
+  | { readonly type: 'migrateInstance'; readonly id: string; readonly order: MigrationOrder }
+  /** Continues the guest if it is paused. Ends a QEMU that still waits for its guest. */
+  | { readonly type: 'endMigration'; readonly id: string }
   /** Stops it if it runs, then removes its files, logs and container. */
   | {
       readonly type: 'removeInstance';

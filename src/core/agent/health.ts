@@ -74,6 +74,7 @@ export class HealthChecks {
       output: '',
       nextOutputMs: nowMs + UNREPORTED_MS,
     };
+    if (instance.migration?.awaitsGuest) return; // the checks begin when the guest runs
     const { startup } = instance.assignment.spec.health;
     if (startup === undefined || instance.state === 'RUNNING') this.#startupPassed(instance, nowMs);
     // The first check comes at once. Its failure does not count: an instance has the time of

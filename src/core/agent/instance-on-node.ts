@@ -1,5 +1,7 @@
 /** The record of one instance on a node: what the parent wants, what the runtime has, its state. */
+
 import { assertFollows, type InstanceState } from '../model/instance-state.ts';
+import type { MigrationReport } from '../model/live-migration.ts';
 import {
   type Assignment,
   type Endpoint,
@@ -10,6 +12,7 @@ import type { InstanceUsage } from '../model/self-organising.ts';
 import { isSameProgram } from '../model/spec-change.ts';
 import type { InstanceHealth } from './health.ts';
 import type { InstanceUsers } from './instance-users.ts';
+import type { InstanceMigration } from './migration-orders.ts';
 import type { Withdrawal } from './withdrawal.ts';
 
 export class InstanceOnNode {
@@ -32,6 +35,8 @@ export class InstanceOnNode {
   users: InstanceUsers | null = null;
   /** Set if a device has disappeared since its last start began: the reason for its restart. */
   lostDevice: string | null = null;
+  /** Set while a live migration may have paused its guest. */
+  migration: InstanceMigration | null = null;
   /** Why it was restarted. */
   restartReason = '';
   /** What this node cannot do for it. */
@@ -157,6 +162,10 @@ export class InstanceOnNode {
     const reason = reportedReason(problem);
     if (usage === this.#report.usage && reason === this.#report.reason) return;
     this.#report = { ...this.#report, usage, reason };
+  }
+
+  reportMigration(migration: MigrationReport | undefined): void {
+    if (migration !== this.#report.migration) this.#report = { ...this.#report, migration };
   }
 
   get isProcessRunning(): boolean {

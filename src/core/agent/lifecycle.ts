@@ -6,6 +6,7 @@
  * Holds E2 (one effect at a time), E3 (instances that are not wanted end), E7 (every failure is a
  * state of its instance) and E8 (volumes have one instance at a time).
  */
+
 import type { Random } from '../base/prng.ts';
 import { volumeOwner } from '../model/volume.ts';
 import type { AgentInput, EmitEffect, RecoveredInstance } from './contract.ts';
@@ -14,11 +15,13 @@ import type { DesiredState } from './desired-state.ts';
 import { HealthChecks } from './health.ts';
 import { applyChangesInPlace } from './in-place-changes.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
+import { followOrder, isHeldByMigration, noteProcess } from './migration-orders.ts';
 import type { ParentAbsence } from './parent-absence.ts';
 import { countFailures, restartPauseMs } from './restart.ts';
 
 /** For strays, whose service and its `stopGrace` are unknown. */
 const STRAY_GRACE_MS = 10_000;
+const MACHINE_ENDED = 'its virtual machine has ended';
 
 export interface LifecycleComponents {
   readonly instances: Map<string, InstanceOnNode>;
@@ -64,6 +67,8 @@ export class InstanceLifecycle {
       this.#stop(instance);
       return;
     }
+    followOrder(instance, this.#emit);
+    if (instance.isBusy || isHeldByMigration(instance)) return;
     applyChangesInPlace(instance, this.#emit);
     this.#health.checkWhenDue(instance, nowMs);
     const isStartDue =
@@ -93,7 +98,7 @@ export class InstanceLifecycle {
         wakeMs = Math.min(wakeMs, instance.endsAtMs(nowMs));
         continue;
       }
-      if (this.#areVolumesInUse(instance)) continue;
+      if (this.#areVolumesInUse(instance) || isHeldByMigration(instance)) continue;
       wakeMs = Math.min(wakeMs, this.#health.nextCheckMs(instance));
       if (this.#crashedStarts.mustWait(instance, nowMs))
         wakeMs = Math.min(wakeMs, this.#crashedStarts.waitEndsMs(nowMs));
@@ -120,6 +125,7 @@ export class InstanceLifecycle {
     instance.startCrashes = 0;
     instance.startedAtMs = nowMs;
     instance.warning = warning;
+    noteProcess(instance, false);
     this.#health.begin(instance, endpoints, nowMs);
   }
 
@@ -142,12 +148,33 @@ export class InstanceLifecycle {
 
   /** Its process has outlived a restart of tendril. */
   adopted(instance: InstanceOnNode, nowMs: number): void {
+    noteProcess(instance, true);
     this.#health.begin(instance, instance.endpoints, nowMs);
+  }
+
+  migrationChanged(
+    input: Extract<AgentInput, { type: 'migrationProgressed' | 'migrationEnded' }>,
+    nowMs: number,
+  ): void {
+    const isEnd = input.type === 'migrationEnded';
+    const instance = isEnd ? this.#effectEnded(input.id) : this.#instances.get(input.id);
+    if (!instance?.migration) return;
+    const { health, migration } = instance;
+    instance.reportMigration(isEnd ? undefined : input.report);
+    if (isEnd) instance.migration = null;
+    if (health === null) return;
+    const isResumed = isEnd ? input.isRunning : input.report.phase === 'resumed';
+    if (isResumed && migration.awaitsGuest) {
+      migration.awaitsGuest = false;
+      this.#health.begin(instance, health.endpoints, nowMs);
+    } else if (isEnd && !input.isRunning) this.#failed(instance, null, MACHINE_ENDED, nowMs);
   }
 
   healthChecked(input: Extract<AgentInput, { type: 'healthChecked' }>, nowMs: number): void {
     const instance = this.#instances.get(input.id);
-    const reason = instance ? this.#health.checked(instance, input, nowMs) : null;
+    // A guest that a live migration has paused cannot answer.
+    const outcome = instance && isHeldByMigration(instance) ? 'unknown' : input.outcome;
+    const reason = instance ? this.#health.checked(instance, { ...input, outcome }, nowMs) : null;
     if (!instance || reason === null) return;
     this.#failed(instance, null, reason, nowMs);
     this.#stop(instance);
@@ -232,7 +259,8 @@ export class InstanceLifecycle {
     const { id, assignment, runtimeAssignment, isOutdated } = instance;
     const { spec } = isOutdated && runtimeAssignment ? runtimeAssignment : assignment;
     instance.isBusy = true;
-    this.#emit({ type: 'removeInstance', id, runtime: spec.runtime, graceMs: spec.stopGrace });
+    const graceMs = instance.migration?.awaitsGuest ? 0 : spec.stopGrace;
+    this.#emit({ type: 'removeInstance', id, runtime: spec.runtime, graceMs });
   }
 
   #effectEnded(id: string): InstanceOnNode | undefined {

@@ -1,6 +1,8 @@
 /** The last desired state from the parent, as a node keeps it on disk (`wishes.json`). */
+
 import * as z from 'zod/mini';
 import { CodedError } from '../model/errors.ts';
+import { migrationOrderSchema } from '../model/live-migration.ts';
 import type { Assignment } from '../model/messages.ts';
 import { readSpec, SPEC_FORMAT, writeSpec } from '../model/stored-spec.ts';
 
@@ -31,7 +33,12 @@ export const NOTHING_STORED: StoredAssignments = {
 };
 
 const storedAssignmentsList = z.array(
-  z.object({ id: z.string(), service: z.string(), spec: z.unknown() }),
+  z.object({
+    id: z.string(),
+    service: z.string(),
+    spec: z.unknown(),
+    migration: z.optional(migrationOrderSchema),
+  }),
 );
 const storedAssignmentsSchema = z.object({
   /** The format of the specs: `SPEC_FORMAT` when it was written. */
@@ -45,7 +52,12 @@ const storedAssignmentsSchema = z.object({
 });
 
 export function writeStoredAssignments(stored: StoredAssignments): string {
-  const write = ({ id, service, spec }: Assignment) => ({ id, service, spec: writeSpec(spec) });
+  const write = ({ id, migration, service, spec }: Assignment) => ({
+    id,
+    service,
+    spec: writeSpec(spec),
+    migration,
+  });
   const { assignments, leaving } = stored;
   return JSON.stringify({
     format: SPEC_FORMAT,
@@ -64,9 +76,8 @@ export function readStoredAssignments(text: string): StoredAssignments {
     const { format, assignments, leaving, ...rest } = storedAssignmentsSchema.parse(
       JSON.parse(text),
     );
-    const read = ({ id, service, spec }: z.output<typeof storedAssignmentsList>[number]) => ({
-      id,
-      service,
+    const read = ({ spec, ...others }: z.output<typeof storedAssignmentsList>[number]) => ({
+      ...others,
       spec: readSpec(spec, format),
     });
     return { ...rest, assignments: assignments.map(read), leaving: leaving.map(read) };

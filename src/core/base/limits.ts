@@ -15,6 +15,7 @@ import { etcdLimits } from './etcd-limits.ts';
 import { formationLimits } from './formation-limits.ts';
 import { gossipLimits } from './gossip-limits.ts';
 import { logLimits } from './log-limits.ts';
+import { migrationLimits } from './migration-limits.ts';
 import { placementLimits } from './placement-limits.ts';
 import { readingLimits } from './reading-limits.ts';
 import { taskLimits } from './task-limits.ts';
@@ -387,6 +388,7 @@ export const limits = {
   ...gossipLimits,
   ...debugLimits,
   ...readingLimits,
+  ...migrationLimits,
   /** Mistakes that an error lists. Protects the reader, and the size of the response. */
   errorDetails: 50,
 } as const;

@@ -49,6 +49,11 @@ const table = {
     message: 'The client read the stream too slowly, so the server closed it',
     hint: 'Open the stream again. A watch starts with the current state; events resume after the last id.',
   },
+  migration_failed: {
+    status: 409,
+    message: 'The live migration has failed',
+    hint: 'The instance stays where it is. Choose another target with --to, or move it without --live.',
+  },
   update_failed: {
     status: 409,
     message: 'The update has failed, and the service has returned to an earlier version',

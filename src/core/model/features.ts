@@ -181,6 +181,8 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
     case 'deleteObjects':
     case 'deleteVolume':
       return ['tasks'];
+    case 'migrateInstance':
+      return request.live ? ['runtimes'] : [];
     case 'beginVolumeDeletion':
       return ['operations'];
     case 'labelNode':

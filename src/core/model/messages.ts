@@ -12,6 +12,7 @@
  * A session lasts as long as one connection. Its messages arrive in order, or the connection is
  * closed. Messages of another session are outdated and dropped.
  */
+
 import * as z from 'zod/mini';
 import { ADDRESS_PATTERN } from '../base/addresses.ts';
 import { limits } from '../base/limits.ts';
@@ -20,6 +21,7 @@ import { formationReportSchema, formationSchema } from './formation.ts';
 import { gossipAddressSchema, gossipSettingsSchema } from './gossip.ts';
 import { INSTANCE_STATES } from './instance-state.ts';
 import { labelChangesSchema } from './labels.ts';
+import { migrationOrderSchema, migrationReportSchema } from './live-migration.ts';
 import { contentsOrdersSchema, contentsReportSchema } from './node-contents.ts';
 import { nodeUseSchema } from './node-use.ts';
 import { closedPortSchema, publishedAddressesSchema, publishedPortSchema } from './publish.ts';
@@ -97,6 +99,8 @@ export const instanceReportSchema = z.strictObject({
    * failed. Older parents do not know it.
    */
   updateFailures: z.optional(z.int().check(z.minimum(0))),
+  /** While its assignment has the order of a live migration. */
+  migration: z.optional(migrationReportSchema),
 });
 export type InstanceReport = z.output<typeof instanceReportSchema>;
 
@@ -139,6 +143,8 @@ export const assignmentSchema = z.strictObject({
    * to clusters with the feature `tasks`.
    */
   replaces: z.optional(instanceId),
+  /** During a live migration. Only children with the feature `runtimes` run virtual machines. */
+  migration: z.optional(migrationOrderSchema),
 });
 export type Assignment = z.output<typeof assignmentSchema>;
 
@@ -293,9 +299,9 @@ export type DownMessage = z.output<typeof downMessageSchema>;
  */
 export function encodeMessage(message: UpMessage | DownMessage): string {
   if (message.type !== 'desired') return JSON.stringify(message);
-  const set = message.set.map(({ id, replaces, restart, service, spec }) => ({
+  const set = message.set.map(({ id, migration, replaces, restart, service, spec }) => ({
     ...{ id, service, spec: writeSpec(spec) },
-    ...{ replaces, restart },
+    ...{ migration, replaces, restart },
   }));
   const tasks = message.tasks && withStoredPrograms(message.tasks);
   return JSON.stringify({ ...message, set, tasks });

@@ -63,6 +63,8 @@ export type ClientRequest =
       readonly instance: string;
       readonly cluster?: string | undefined;
       readonly node?: string | undefined;
+      /** The replacement continues the running virtual machine (ADR 0038). */
+      readonly live?: boolean | undefined;
     }
   /** Excludes a node or cluster from new placements, or includes it again. */
   | { readonly type: 'cordonChild'; readonly child: string; readonly cordoned: boolean }

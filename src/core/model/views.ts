@@ -6,6 +6,7 @@
 import * as z from 'zod/mini';
 import { INSTANCE_STATES } from './instance-state.ts';
 import { labelsSchema } from './labels.ts';
+import { migrationReportSchema } from './live-migration.ts';
 import { endpointSchema, failureSchema } from './messages.ts';
 import { nodeUseSchema } from './node-use.ts';
 import { openPortSchema } from './publish.ts';
@@ -112,6 +113,8 @@ export const instanceViewSchema = z.strictObject({
   sinceMs: z.number(),
   /** The instance that it replaces after an update, a migration or a loss. */
   replaces: z.nullable(z.string()),
+  /** Its live migration: the progress, why it has failed, or the pause with which it arrived. */
+  migration: z.optional(migrationReportSchema),
   /** While it waits: why each child was not possible. */
   refusals: z.array(refusalViewSchema),
 });

@@ -2,6 +2,7 @@
  * Applies the decisions of a round. Each one checks again whether it still holds, and is skipped if
  * not.
  */
+
 import { must, unreachable } from '../base/assert.ts';
 import type { DecidedBy, DecisionCause, PlacementFacts } from '../model/decisions.ts';
 import {
@@ -14,6 +15,7 @@ import {
 import type { Changes } from './changes.ts';
 import type { Decision } from './commands.ts';
 import { noteStop } from './instance-events.ts';
+import { awaitMachine, beginTransfer, endLiveMove, switchOver } from './live-move-requests.ts';
 import { describeTarget, type InstanceRecord, type MigrationTarget } from './records.ts';
 import { adoptInstance, finishService } from './services.ts';
 import type { OrchestratorState } from './state.ts';
@@ -75,6 +77,8 @@ type InstanceDecision = Extract<
       | 'lose'
       | 'regain'
       | 'giveUpMove'
+      | 'beginTransfer'
+      | 'switchOver'
       | 'adopt'
       | 'keepVolumes';
   }
@@ -106,6 +110,7 @@ function changeInstance(
       state.assign(instance, null);
       forgetFinishedMove(state, instance);
       state.setMove(instance, null); // it has no place that it could leave
+      if (instance.migration?.role === 'source') instance.migration = undefined;
       break;
     case 'stop':
       if (instance.leaving !== null && !isHurried(instance, decision)) return;
@@ -131,13 +136,13 @@ function changeInstance(
       changes.event(`instance/${instance.id}`, `is back with ${instance.child}`);
       break;
     case 'giveUpMove':
-      if (instance.move === null) return;
-      changes.event(
-        `instance/${instance.id}`,
-        `stays: ${moveProblem(state, instance.id, instance.move.target)}`,
-        'warning',
-      );
-      state.setMove(instance, null);
+      giveUpMove(state, instance, decision.problem, changes);
+      break;
+    case 'beginTransfer':
+      beginTransfer(state, instance, decider.atMs, changes);
+      break;
+    case 'switchOver':
+      switchOver(state, instance, { atMs: decider.atMs, pauseMs: decision.pauseMs }, changes);
       break;
     case 'adopt':
       if (instance.leaving !== null) return;
@@ -165,6 +170,21 @@ function isHurried({ leaving }: InstanceRecord, decision: Decision): boolean {
 function endIdle(state: OrchestratorState, instance: InstanceRecord): void {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
   if (!service.deleting) service.replicas -= 1;
+}
+
+/** `given`: why a live migration has failed. */
+function giveUpMove(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  given: string | undefined,
+  changes: Changes,
+): void {
+  const { id, move } = instance;
+  if (move === null) return;
+  const problem = given ?? moveProblem(state, id, move.target);
+  changes.event(`instance/${id}`, `stays: ${problem}`, 'warning');
+  if (move.live) endLiveMove(state, instance, problem, changes);
+  state.setMove(instance, null);
 }
 
 function moveProblem(state: OrchestratorState, moved: string, target: MigrationTarget): string {
@@ -235,6 +255,7 @@ function createInstance(
     move: null,
     changedAtMs: atMs,
   };
+  if (decision.isLive || service.migration) awaitMachine(state, instance, service);
   state.addInstance(instance);
   if (decision.addition && decision.replaces === null)
     countAddition(service, decision.addition, atMs);

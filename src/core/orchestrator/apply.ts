@@ -20,6 +20,7 @@ import { clampReplicas } from './apply-users.ts';
 import { type AppliedChanges, Changes, type RequestAnswer } from './changes.ts';
 import { applyCleanupStep } from './cleanup.ts';
 import type { Command, LoggedCommand } from './commands.ts';
+import { passOrderOn } from './live-move-requests.ts';
 import { replicasOf } from './places.ts';
 import type { ServiceRecord } from './records.ts';
 import {
@@ -190,6 +191,7 @@ function applyParentDesired(
       // settings.
       if (service.deleting) service.deleting = false;
       changeParentSpec(state, service, assignment, changes);
+      passOrderOn(state, service, assignment.migration, changes);
     } else {
       const spec = specOfAssignment(assignment.spec);
       const added = addService(state, {
@@ -200,6 +202,7 @@ function applyParentDesired(
         spec,
         atMs,
       });
+      added.migration = assignment.migration;
       added.parentRestart = assignment.restart;
       added.replaces = assignment.replaces && parentKey(assignment.replaces);
     }

@@ -304,6 +304,7 @@ function upwardReport(
     exitCode: report?.exitCode ?? null,
     lastFailure: report?.lastFailure,
     ready: report?.ready,
+    ...(service.migration && { migration: report?.migration }),
     ...(spec.selfOrganising ? progressOfCopies(service, context) : {}),
   };
 }

@@ -37,6 +37,8 @@ export type Decision =
       readonly place?: string | undefined;
       /** The service wants one more instance from now on, unless this one replaces another. */
       readonly addition?: Addition | undefined;
+      /** It starts without a guest, as the target of a live migration. */
+      readonly isLive?: true | undefined;
       readonly child: string | null;
       /** Why the child was chosen. Missing in entries of older versions. */
       readonly seen?: PlacementFacts | undefined;
@@ -61,7 +63,11 @@ export type Decision =
   | { readonly do: 'lose'; readonly instance: string }
   | { readonly do: 'regain'; readonly instance: string }
   /** There is no place for its successor, or the successor fails: the instance stays. */
-  | { readonly do: 'giveUpMove'; readonly instance: string }
+  | { readonly do: 'giveUpMove'; readonly instance: string; readonly problem?: string }
+  /** Its successor waits for its virtual machine. */
+  | { readonly do: 'beginTransfer'; readonly instance: string }
+  /** Its successor has its virtual machine. */
+  | { readonly do: 'switchOver'; readonly instance: string; readonly pauseMs?: number | undefined }
   /**
    * It continues as an instance of this later version: it runs the program already, or it stands
    * for all instances of a cluster, which changes them by itself.

@@ -34,6 +34,7 @@ export function assignmentFor(
     service: service.service,
     spec: isCluster ? specForCluster(instance, spec) : spec,
     ...(isCluster && canReplace && old && isReplacedThere ? { replaces: old.id } : {}),
+    ...(instance.migration && { migration: instance.migration }),
   };
   const { restartedAt: restart = Number.POSITIVE_INFINITY } = service;
   // The cluster restarts its instances when it is their turn.

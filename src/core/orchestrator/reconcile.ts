@@ -24,14 +24,17 @@
  *  R9. While there are volumes that no instance has, a new instance gets those that were in use
  *      last. If necessary, it waits for their node.
  */
+
 import { must } from '../base/assert.ts';
 import type { Decision } from './commands.ts';
 import { isSilent, lostAfterMs } from './failure-detection.ts';
+import { advanceLiveMoves } from './live-moves.ts';
 import { isForEachPlace, matchPlaces, OWN_NODES } from './places.ts';
 import {
   assignedVersion,
   type InstanceRecord,
-  MOVE_TIMEOUT_MS,
+  isOverdue,
+  type RequestedMove,
   type ServiceRecord,
 } from './records.ts';
 import { organiseForUsers } from './self-organisation.ts';
@@ -62,6 +65,7 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   // A version that fails changes what every instance should be, so all else waits for that.
   if (judgeVersion(plan)) return plan.decisions;
   adoptSameProgram(plan);
+  advanceLiveMoves(plan);
   finishReplacements(plan);
   beginMoves(plan);
   if (isForEachPlace(plan.spec)) matchPlaces(plan);
@@ -157,10 +161,9 @@ function keepUsedVolumes(plan: ServicePlan): void {
 function beginMoves(plan: ServicePlan): void {
   const { generation } = plan.service;
   for (const instance of plan.kept) {
-    if (!plan.isHere(instance)) continue;
+    if (!plan.isHere(instance) || instance.move?.live) continue;
     const successor = plan.successors.get(instance.id);
-    const givesUp =
-      instance.move !== null && hasMoveFailed(plan, instance.move.deadlineMs, successor);
+    const givesUp = instance.move !== null && hasMoveFailed(plan, instance.move, successor);
     const move = givesUp ? null : instance.move;
     if (givesUp) plan.decisions.push({ do: 'giveUpMove', instance: instance.id });
     // An instance that is bound to one child cannot move; matchPlaces ends it.
@@ -180,13 +183,11 @@ function beginMoves(plan: ServicePlan): void {
 /** Whether no place was found in time, or the successor fails where it was placed. */
 function hasMoveFailed(
   plan: ServicePlan,
-  deadlineMs: number,
+  move: RequestedMove,
   successor: InstanceRecord | undefined,
 ): boolean {
   if (successor && successor.child !== null) return failureOf(plan, successor) !== null;
-  const leftMs = deadlineMs - plan.context.nowMs;
-  // If more time is left than a move ever has, the clock was set back.
-  return leftMs < 0 || leftMs > MOVE_TIMEOUT_MS;
+  return isOverdue(move, plan.context.nowMs);
 }
 
 function matchCount(plan: ServicePlan): void {

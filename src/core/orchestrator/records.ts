@@ -4,6 +4,7 @@
  */
 
 import type { LabelChanges } from '../model/labels.ts';
+import type { MigrationOrder, MigrationReport } from '../model/live-migration.ts';
 import type { ChildRecord } from '../model/membership.ts';
 import type { RequestOutcome, RequestRefusal } from '../model/requests.ts';
 import type { Position, ServiceSpec } from '../model/service.ts';
@@ -66,6 +67,8 @@ export interface ServiceRecord {
   replaces?: string | undefined;
   /** For a service of the parent: the last restart in its assignment. */
   parentRestart?: number | undefined;
+  /** For a service of the parent: its part in a live migration that the parent has decided. */
+  migration?: MigrationOrder | undefined;
   /** With the strategy `canary`: the generation that may replace all instances. */
   promoted?: number | undefined;
   /** Users of a self-organising service that were moved to another instance, oldest first. */
@@ -139,6 +142,21 @@ export function describeTarget(target: MigrationTarget): string {
 /** How long a requested move may wait for a new place. `update.deadline` limits the rest. */
 export const MOVE_TIMEOUT_MS = 120_000;
 
+export interface RequestedMove {
+  readonly target: MigrationTarget;
+  readonly deadlineMs: number;
+  readonly request?: string | undefined;
+  readonly actor?: string | undefined;
+  /** The stage of a live migration, see live-moves.ts. Undefined: the successor starts anew. */
+  readonly live?: 'requested' | 'preparing' | 'transferring' | 'switched' | undefined;
+}
+
+export function isOverdue({ deadlineMs }: RequestedMove, nowMs: number): boolean {
+  const leftMs = deadlineMs - nowMs;
+  // If more time is left than a move ever has, the clock was set back.
+  return leftMs < 0 || leftMs > MOVE_TIMEOUT_MS;
+}
+
 export interface InstanceRecord {
   readonly id: string;
   /** The key of its service. */
@@ -172,12 +190,11 @@ export interface InstanceRecord {
   /** Its child has been silent for too long. A successor may be running. */
   lost: boolean;
   /** A move that a user has requested and that is not complete. */
-  move: {
-    readonly target: MigrationTarget;
-    readonly deadlineMs: number;
-    readonly request?: string | undefined;
-    readonly actor?: string | undefined;
-  } | null;
+  move: RequestedMove | null;
+  /** Its part in a live migration, as its child is told. */
+  migration?: MigrationOrder | undefined;
+  /** How the last live migration from it has failed, or how that to it has ended. */
+  lastMigration?: MigrationReport | undefined;
   changedAtMs: number;
 }
 

@@ -58,6 +58,7 @@ interface NewInstance {
   readonly addition?: Addition | undefined;
   /** Default: that of the replaced instance while a canary waits, otherwise the present one. */
   readonly generation?: number;
+  readonly isLive?: true;
 }
 
 /** Decided while the instance serves clients: it loses its address first. */
@@ -257,7 +258,8 @@ export class ServicePlan {
     };
     const found = this.context.findPlace(must(specs.get(generation), 'spec'), request);
     if (!found && this.context.isAwaitingScores()) return;
-    this.#decideCreation(request, found, { number, generation, replaces: replaces?.id ?? null });
+    const numbers = { number, generation, replaces: replaces?.id ?? null };
+    this.#decideCreation(request, found, numbers, given.isLive);
     if (replaces) this.replacedNow.add(replaces.id);
     this.created += 1;
   }
@@ -278,6 +280,7 @@ export class ServicePlan {
     request: PlacementRequest,
     found: PlacementResult | null,
     numbers: Pick<Extract<Decision, { do: 'create' }>, 'number' | 'generation' | 'replaces'>,
+    isLive?: true,
   ): void {
     const { addition, avoid, instance: id, place, service, target } = request;
     const { child = null, facts: seen } = found ?? {};
@@ -293,6 +296,7 @@ export class ServicePlan {
       avoid,
       place,
       addition,
+      isLive,
       child,
       seen,
     });

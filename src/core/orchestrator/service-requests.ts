@@ -4,10 +4,12 @@ import { must } from '../base/assert.ts';
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits.ts';
 import { ok } from '../base/result.ts';
+import { CANCELLED } from '../model/live-migration.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { clampReplicas } from './apply-users.ts';
 import type { Changes, RequestAnswer } from './changes.ts';
 import { missingContents, resourcesUsedBy } from './contents.ts';
+import { cancelTransfer, endLiveMove, liveMoveObstacle } from './live-move-requests.ts';
 import { replicasOf } from './places.ts';
 import {
   describeTarget,
@@ -204,11 +206,22 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
   const isThere =
     [target.cluster, target.node].includes(instance.child) &&
     (target.cluster === null || target.node === null);
-  if (isThere) return stayThere(state, instance, changes);
-  state.setMove(instance, { target, deadlineMs: atMs + MOVE_TIMEOUT_MS, actor: changes.actor });
+  if (isThere && !request.live) return stayThere(state, instance, changes);
+  const obstacle = request.live ? liveMoveObstacle(state, instance, isThere) : null;
+  if (obstacle !== null)
+    return refuseRequest('conflict', `instance ${instance.id} cannot move live: it ${obstacle}`);
+  if (instance.move?.live || instance.migration)
+    return refuseRequest('conflict', `instance ${instance.id} is in a live migration`);
+  const live = request.live ? 'requested' : undefined;
+  const deadlineMs = atMs + MOVE_TIMEOUT_MS;
+  state.setMove(instance, { target, deadlineMs, actor: changes.actor, live });
+  if (live) instance.lastMigration = undefined;
   changes.changedServices.add(instance.service);
   changes.changedInstances.add(instance.id);
-  changes.event(`instance/${instance.id}`, `moves to ${describeTarget(target)}`);
+  changes.event(
+    `instance/${instance.id}`,
+    `moves ${live ? 'live ' : ''}to ${describeTarget(target)}`,
+  );
   return ok({ effect: 'changed', name: instance.id });
 };
 
@@ -219,6 +232,13 @@ function stayThere(
   changes: Changes,
 ): RequestAnswer {
   if (instance.move === null) return ok({ effect: 'unchanged', name: instance.id });
+  if (instance.move.live === 'switched')
+    return refuseRequest('conflict', `the machine of ${instance.id} has moved already`);
+  if (instance.move.live === 'transferring') {
+    cancelTransfer(state, instance, changes);
+    return ok({ effect: 'changed', name: instance.id });
+  }
+  if (instance.move.live) endLiveMove(state, instance, CANCELLED, changes);
   state.setMove(instance, null);
   changes.changedServices.add(instance.service);
   changes.changedInstances.add(instance.id);

@@ -77,6 +77,11 @@ export function targetsOf(
   return copiesOf(context, instance).map((copy) => ({ id: copy, isHere: false, ...silence }));
 }
 
+/** `service`: as in `PublishedPort`. */
+export function readyForUsers(context: ViewContext, service: string): readonly InstanceRecord[] {
+  return context.published.runningHere(service).flatMap((key) => readyInstances(context, key));
+}
+
 /** Whether the target is this instance, or one of its copies. */
 export function standsFor(instance: string, target: string): boolean {
   return target === instance || target.startsWith(`${instance}.`);

@@ -132,6 +132,7 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
       successorSinceMs(instance, state, context),
     ),
     replaces: instance.replaces,
+    migration: instance.move?.live ? progressOf(instance, report) : instance.lastMigration,
     refusals: instance.child === null ? [...(context.refusals.get(instance.id) ?? [])] : [],
   };
 }
@@ -151,6 +152,12 @@ export function endpointsOf(
     isForEachPlace(state.specOf(instance));
   if (!isSite && !observations.isReady(instance)) return [];
   return observations.reportOf(instance)?.endpoints ?? [];
+}
+
+/** A failure shows when the orchestrator has ended the move, with the reasons of both nodes. */
+function progressOf({ migration: order }: InstanceRecord, report: InstanceReport | null) {
+  const { migration } = report ?? {};
+  return migration?.id === order?.id && migration?.phase !== 'failed' ? migration : undefined;
 }
 
 /** An instance is MIGRATING from the creation of its successor. */

@@ -12,6 +12,10 @@ import type { GuestArchitecture } from './vm-runtime.ts';
 
 /** In the working folder of the instance. */
 export const QMP_SOCKET = 'qmp';
+/** A live migration keeps its connection, and QEMU serves one on each socket. */
+export const MIGRATION_QMP_SOCKET = 'qmp-migration';
+/** The name of the overlay in commands for QEMU. */
+export const DISK_NODE = 'disk';
 /** Relative to the working folder. */
 export const OVERLAY = '../overlay.qcow2';
 /** QEMU reads the environment of the guest from this descriptor. */
@@ -42,6 +46,8 @@ export interface VirtualMachine {
   /** A path on the node. Null: QEMU's own. */
   readonly firmware: string | null;
   readonly ports: readonly ForwardedPort[];
+  /** It does not boot, because it is the target of a live migration. */
+  readonly awaitsGuest?: boolean;
 }
 
 const FILES = { kernel: 'kernel', initrd: 'initrd', disk: 'disk' } satisfies Record<
@@ -85,7 +91,12 @@ export function qemuArguments(machine: VirtualMachine): string[] {
     // A reboot ends the instance, and so does a disk that cannot boot. Then `restart` decides.
     ...['-no-reboot', '-boot', 'reboot-timeout=0'],
     ...['-chardev', 'stdio,id=console,mux=on,signal=off', '-serial', 'chardev:console'],
-    ...['-qmp', `unix:${QMP_SOCKET},server=on,wait=off`],
+    ...[QMP_SOCKET, MIGRATION_QMP_SOCKET].flatMap((path) => [
+      '-qmp',
+      `unix:${path},server=on,wait=off`,
+    ]),
+    // Without -S, QEMU would continue the guest as soon as it has arrived (ADR 0038).
+    ...(machine.awaitsGuest ? ['-incoming', 'defer', '-S'] : []),
     ...['-fw_cfg', `name=opt/tendril/env,file=/proc/self/fd/${ENVIRONMENT_FD}`],
     ...['-netdev', ['user,id=network', ...ports.map(forwardingOf)].join(',')],
     ...devices.flatMap((device) => ['-device', device]),
@@ -119,10 +130,10 @@ function diskArguments({ disk }: VirtualMachine): string[] {
     ...(disk === 'qcow2' && { backing: null }),
   };
   const overlay = {
-    ...{ driver: 'qcow2', 'node-name': 'disk', backing: image },
+    ...{ driver: 'qcow2', 'node-name': DISK_NODE, backing: image },
     file: { driver: 'file', filename: OVERLAY },
   };
   // By default QEMU pauses the guest when the disk of the node is full.
-  const device = 'virtio-blk-pci,drive=disk,werror=report';
+  const device = `virtio-blk-pci,drive=${DISK_NODE},werror=report`;
   return ['-blockdev', JSON.stringify(overlay), '-device', device];
 }

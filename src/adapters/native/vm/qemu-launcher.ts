@@ -63,7 +63,11 @@ export class QemuLauncher {
     this.#architecture = architecture;
   }
 
-  async prepare({ spec }: Assignment, runAs: RunAs, request: StartRequest): Promise<Launch> {
+  async prepare(
+    { migration, spec }: Assignment,
+    runAs: RunAs,
+    request: StartRequest,
+  ): Promise<Launch> {
     const qemu = findQemu(this.#architecture);
     if ('missing' in qemu) throw new CodedError('runtime_missing', qemu.missing);
     const { executable, architecture } = qemu;
@@ -71,6 +75,7 @@ export class QemuLauncher {
     const { cpu, memory: memoryBytes = DEFAULT_MEMORY_BYTES } = spec.resources;
     const machine: VirtualMachine = {
       ...{ architecture, memoryBytes, hasKvm: kvm.isUsable },
+      awaitsGuest: migration?.role === 'target',
       ...(await prepareBoot(request, architecture, runAs)),
       processors: Math.min(Math.max(1, Math.ceil(cpu)), limits.vmProcessors),
       ports: spec.ports.map((port) => ({

@@ -40,6 +40,8 @@ export async function withQmp<T>(
 }
 
 export class QmpClient {
+  /** Resolves when QEMU has ended, or after `close`. */
+  readonly closed: Promise<void>;
   readonly #clock: Clock;
   readonly #socket: Socket;
   readonly #onEvent: QmpEventListener;
@@ -71,6 +73,7 @@ export class QmpClient {
     this.#clock = clock;
     this.#socket = socket;
     this.#onEvent = onEvent;
+    this.closed = new Promise((resolve) => socket.once('close', () => resolve()));
     socket.setEncoding('utf8').on('data', (text: string) => this.#receive(text));
     // The event `close` follows.
     socket.on('error', () => undefined);
@@ -125,7 +128,7 @@ const LATE: QmpMessage = { error: { desc: 'no answer' } };
  * The user of the instance owns the folder, and could put a link to the socket of another program
  * there. So the file must be a socket of this user.
  */
-function openSocket(path: string): number {
+export function openSocket(path: string): number {
   let file: number | undefined;
   try {
     file = openSync(path, O_PATH | constants.O_NOFOLLOW);

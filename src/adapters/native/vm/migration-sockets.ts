@@ -1,0 +1,47 @@
+/** The Unix sockets over which QEMU sends and receives a machine. Only its user reaches them. */
+import { once } from 'node:events';
+import { chmodSync, chownSync, closeSync, openSync, rmSync, statSync } from 'node:fs';
+import { connect, createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import type { InstanceFolders } from '../launcher.ts';
+import { openSocket } from './qmp.ts';
+
+const CONNECT_MS = 10_000;
+
+/** To a socket at which QEMU listens. */
+export async function connectToQemu({ work }: InstanceFolders, name: string): Promise<Socket> {
+  const file = openSocket(join(work, name));
+  try {
+    const socket = connect({ path: `/proc/self/fd/${file}`, allowHalfOpen: true });
+    await once(socket, 'connect');
+    return socket;
+  } finally {
+    closeSync(file);
+  }
+}
+
+/**
+ * Listens for one connection of QEMU. `ask` makes QEMU connect, and gets the path for that. The
+ * socket is outside the working folder, where the instance could replace it with a link.
+ */
+export async function acceptFromQemu(
+  { own, work }: InstanceFolders,
+  name: string,
+  accept: (socket: Socket) => void,
+  ask: (path: string) => Promise<unknown>,
+): Promise<void> {
+  const folder = openSync(own, 'r');
+  const path = `/proc/self/fd/${folder}/${name}`; // short enough, wherever the data directory is
+  const server = createServer({ allowHalfOpen: true }).once('connection', accept);
+  try {
+    rmSync(path, { force: true });
+    await once(server.listen(path), 'listening');
+    chownSync(path, process.getuid?.() ?? 0, statSync(work).gid);
+    chmodSync(path, statSync(work).uid === process.getuid?.() ? 0o600 : 0o660);
+    const connected = once(server, 'connection', { signal: AbortSignal.timeout(CONNECT_MS) });
+    await Promise.all([connected, ask(`../${name}`)]);
+  } finally {
+    server.close();
+    closeSync(folder);
+  }
+}

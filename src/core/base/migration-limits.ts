@@ -1,0 +1,9 @@
+/** The limits of live migrations. They are part of `limits`. */
+export const migrationLimits = {
+  /** Time without progress in a live migration. Protects both nodes from a link that is cut. */
+  migrationSilenceMs: 30_000,
+  /** Time for each step while the guest is paused. Protects its users from a long outage. */
+  migrationPausedStepMs: 10_000,
+  /** Copies of the changed memory. Protects the link from a guest that writes faster than it. */
+  migrationPasses: 50,
+} as const;
