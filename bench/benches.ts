@@ -114,6 +114,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./exec.ts')).exec,
   },
   {
+    name: 'live-migration',
+    summary: 'the pause of a virtual machine of 128 MB that moves to another node',
+    load: async () => (await import('./live-migration.ts')).liveMigration,
+  },
+  {
     name: 'upgrade',
     summary: 'an upgrade of 20 sites with three nodes each, over links of 10 Mbit/s',
     load: async () => (await import('./upgrade.ts')).upgrade,
