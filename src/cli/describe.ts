@@ -62,12 +62,7 @@ export async function describeService(
       ['Created', timeAndAge(service.createdAtMs, context)],
     ]),
     section('Spec', printable(formatYaml(writtenSpec(service.spec)))),
-    section(
-      'Instances',
-      instances.length === 0
-        ? 'none\n'
-        : formatTable(gridOf(instanceColumns, instances, { ...context, wide: false })),
-    ),
+    section('Instances', instances.length === 0 ? 'none\n' : instanceTable(instances, context)),
     ...(service.openPorts ? [section('Published', openPortTable(service.openPorts))] : []),
     ...(service.spec.uses.length > 0
       ? [section('Connections', await connectionTable(client, instances))]
@@ -80,6 +75,16 @@ export async function describeService(
       .map((instance) => refusals(instance, context)),
     eventSection(events, new Set(subjects), context),
   ].join('');
+}
+
+/** The narrow table, with the variants if there are any. */
+function instanceTable(instances: readonly InstanceView[], context: CellContext): string {
+  const hasVariants = instances.some(({ variant }) => variant !== undefined);
+  const columns = instanceColumns.filter(
+    ({ head, wide }) => !wide || (hasVariants && head === 'VARIANT'),
+  );
+  const narrow = columns.map(({ cell, head }) => ({ cell, head }));
+  return formatTable(gridOf(narrow, instances, { ...context, wide: false }));
 }
 
 /** For kinds without their own format. */
@@ -146,6 +151,7 @@ function describePresent(instance: InstanceView, context: CellContext): string {
       ],
       ...optional('Reason', instance.reason),
       ['Node', instance.node || instance.child || 'none yet'],
+      ...optional('Variant', instance.variant ?? ''),
       ...optional('Addresses', endpoints(instance, true)),
       ['Restarts', String(instance.restarts)],
       ...optional('Exit code', instance.exitCode === null ? '' : String(instance.exitCode)),
@@ -209,12 +215,7 @@ export async function describeChild(
     ),
     ...(summary?.devices ? [section('Devices', deviceTable(summary.devices))] : []),
     ...(usage ? [section('Use', formatUsage(usage))] : []),
-    section(
-      'Instances',
-      here.length === 0
-        ? 'none\n'
-        : formatTable(gridOf(instanceColumns, here, { ...context, wide: false })),
-    ),
+    section('Instances', here.length === 0 ? 'none\n' : instanceTable(here, context)),
     eventSection(events, new Set([`${kind}/${name}`]), context),
   ].join('');
 }

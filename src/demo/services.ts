@@ -1,10 +1,12 @@
 /** Deploys the examples through the public API, if this machine has their runtimes. */
+
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ApiClient } from '../cli/api/api-client.ts';
 import { readManifests } from '../cli/manifest/read-manifests.ts';
 import { type ServiceResource, serviceSchema } from '../core/model/service.ts';
+import { runtimesOf } from '../core/model/variants.ts';
 import type { InstanceView, ServiceView } from '../core/model/views.ts';
 import { EXAMPLES, EXAMPLES_DIRECTORY, RUNTIME_NEEDS } from './plan.ts';
 
@@ -31,7 +33,7 @@ export async function deploy(client: ApiClient): Promise<DemoDeployment> {
     files,
   );
   const resources = manifests.map(({ resource }) => serviceSchema.parse(resource));
-  const runnable = resources.filter(({ spec }) => offered.has(spec.runtime));
+  const runnable = resources.filter(({ spec }) => offered.has(runtimesOf(spec)));
   if (runnable.length === 0)
     throw new Error('this machine cannot run any of the examples; see bin/tendril doctor');
   for (const { name, error } of await client.apply(runnable, { dryRun: false }))
@@ -47,7 +49,8 @@ function nameOf({ metadata }: ServiceResource): string {
 }
 
 function explain({ metadata, spec }: ServiceResource): string {
-  return `${metadata.name} is not deployed: this machine has no ${RUNTIME_NEEDS[spec.runtime] ?? spec.runtime}`;
+  const runtime = runtimesOf(spec);
+  return `${metadata.name} is not deployed: this machine has no ${RUNTIME_NEEDS[runtime] ?? runtime}`;
 }
 
 /** Resolves when all instances run. Reports the service until then. */

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { systemClock } from '../adapters/system-clock/clock.ts';
 import { ok, refused } from '../core/base/result.ts';
 import { CodedError } from '../core/model/errors.ts';
-import { assignmentSchema, reasonWithOutput } from '../core/model/messages.ts';
+import { reasonWithOutput } from '../core/model/messages.ts';
+import { serviceSpecSchema } from '../core/model/service.ts';
 import type { HttpProbe } from '../ports/http-probe.ts';
 import { silentLogger } from '../ports/logger.ts';
 import type { Runtime, RuntimeExit } from '../ports/runtime.ts';
@@ -40,7 +41,7 @@ async function check(
   const spec = { runtime: 'process', command: ['x'], ports: [{}], health: { liveness: health } };
   const outcome = await checker.check({
     type: 'checkHealth',
-    assignment: assignmentSchema.parse({ id: 'web-1', service: 'web', spec }),
+    assignment: { id: 'web-1', service: 'web', spec: serviceSpecSchema.parse(spec) },
     endpoints: [{ name: 'http', address: '10.0.0.1', port: 20_001 }],
     ...{ kind: 'liveness', request: 7, withOutput },
   });

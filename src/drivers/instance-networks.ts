@@ -12,7 +12,7 @@ import { must } from '../core/base/assert.ts';
 import { parseJson } from '../core/base/parse-json.ts';
 import { hasOwnNetwork } from '../core/model/container.ts';
 import type { Assignment } from '../core/model/messages.ts';
-import type { RuntimeName, ServiceSpec } from '../core/model/service.ts';
+import type { PlainSpec, RuntimeName } from '../core/model/service.ts';
 import type { HostPorts } from '../ports/host-ports.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { InstanceRules, NetworkRules } from '../ports/network-rules.ts';
@@ -159,7 +159,7 @@ export class InstanceNetworks {
     return `this node cannot close port ${open.map(({ name }) => name).join(', ')}: ${problem}`;
   }
 
-  async #choosePlace(spec: ServiceSpec, hasRules: boolean): Promise<ServicePlace> {
+  async #choosePlace(spec: PlainSpec, hasRules: boolean): Promise<ServicePlace> {
     const { hostAddress, hostPorts } = this.#components;
     const port = await hostPorts.pick('tcp');
     const end = `${port >> 8}.${port & 255}`;

@@ -5,9 +5,10 @@
  */
 
 import type { AgentEffect, AgentInput } from '../core/agent/contract.ts';
+import { pathOfNul } from '../core/model/declared-spec.ts';
 import { CodedError, type ErrorCode } from '../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../core/model/messages.ts';
-import { type PortSpec, pathOfNul } from '../core/model/service.ts';
+import type { PortSpec } from '../core/model/service.ts';
 import { formatPath } from '../core/model/validation.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { HostPorts } from '../ports/host-ports.ts';

@@ -46,7 +46,7 @@ export function resealMessage(
     }
     return resealed;
   };
-  const resealSpec = (spec: ServiceSpec): ServiceSpec =>
+  const resealSpec = <Spec extends ServiceSpec>(spec: Spec): Spec =>
     spec.sealed === undefined
       ? spec
       : { ...spec, sealed: { ...spec.sealed, texts: reseal(spec.sealed.texts) } };

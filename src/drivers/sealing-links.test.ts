@@ -1,4 +1,5 @@
 /** Secrets on their way from an orchestrator through a cluster to a node, with real keys. */
+
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { makeKey } from '../adapters/tls/certificate-request.ts';
 import { ChildSealer, openText, publicKeyOf } from '../adapters/tls/child-sealer.ts';
@@ -6,6 +7,7 @@ import { keyFingerprint } from '../adapters/tls/fingerprint.ts';
 import { VoterCipher } from '../adapters/tls/voter-cipher.ts';
 import type { DesiredMessage, DownMessage, Hello, UpMessage } from '../core/model/messages.ts';
 import { serviceSpecSchema } from '../core/model/service.ts';
+import { storedPlainSpecSchema } from '../core/model/stored-spec.ts';
 import { summary } from '../core/orchestrator/testing/site.ts';
 import { silentLogger } from '../ports/logger.ts';
 import type { DownlinkListener, UplinkListener } from '../ports/uplink.ts';
@@ -87,7 +89,8 @@ function openerOn(keyPem: string) {
 
 function openOn(keyPem: string) {
   const { opener, assignment } = openerOn(keyPem);
-  return opener.open(assignment)?.env;
+  const spec = storedPlainSpecSchema.parse(assignment.spec);
+  return opener.open({ ...assignment, spec })?.env;
 }
 
 function valuesOn(keyPem: string) {

@@ -29,10 +29,10 @@ export class SecretOpener {
   }
 
   /** undefined: the instance has no secrets. */
-  open({ id, spec: { sealed } }: Assignment): InstanceSecrets | undefined {
+  open({ id, spec: { sealed, variant } }: Assignment): InstanceSecrets | undefined {
     if (sealed === undefined) return undefined;
     const { files: secretFiles } = this.#components;
-    const { env, files, imageLogin } = contentsOf(sealed.used, this.#open(sealed));
+    const { env, files, imageLogin } = contentsOf(sealed.used, this.#open(sealed), variant);
     return { env, imageLogin, writeFiles: (owner) => secretFiles.write(id, files, owner) };
   }
 

@@ -1,21 +1,22 @@
 /** What ends with a command. These tests need control groups. */
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { until } from '../../../test/conformance/runtime-node.ts';
-import { assignmentSchema } from '../../core/model/messages.ts';
+import { serviceSpecSchema } from '../../core/model/service.ts';
 import type { RunningCommand, Runtime } from '../../ports/runtime.ts';
 import { isEnded, readStat } from './proc.ts';
 import { createProcessRuntime } from './process.ts';
 import { clock, leftovers } from './testing.ts';
 
 const NODE_UID = `uid-commands-${process.pid}`;
-const ASSIGNMENT = assignmentSchema.parse({
+const ASSIGNMENT = {
   id: 'a-1',
   service: 'sample',
-  spec: { runtime: 'process', command: ['sleep', '1000'] },
-});
+  spec: serviceSpecSchema.parse({ runtime: 'process', command: ['sleep', '1000'] }),
+};
 /** Has left the session of the command, and its parent has ended. */
 const DETACH = '(setsid sh -c "echo \\$\\$; exec sleep 1000" &)';
 

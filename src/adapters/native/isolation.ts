@@ -16,7 +16,7 @@ import { dirname, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { assert } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { ServiceSpec } from '../../core/model/service.ts';
+import type { PlainSpec } from '../../core/model/service.ts';
 import { nodePath } from './environment.ts';
 import { NAMESPACE_FD, type UserSwitch, withoutFiles } from './exec-chain.ts';
 import { findExecutable } from './executable.ts';
@@ -106,7 +106,7 @@ export class Isolation {
   }
 
   /** Rejects with a CodedError when the node cannot run the instance as `spec` asks. */
-  async runAs(id: string, spec: ServiceSpec, folders: InstanceFolders): Promise<RunAs> {
+  async runAs(id: string, spec: PlainSpec, folders: InstanceFolders): Promise<RunAs> {
     assert(spec.runtime !== 'container', 'a container at a native runtime');
     const { user: name, isolation } = spec;
     const obstacle = await obstacleToIsolation();

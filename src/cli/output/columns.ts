@@ -88,6 +88,7 @@ export const instanceColumns: readonly Column<InstanceView>[] = [
     cell: (view) => (view.exitCode === null ? '' : String(view.exitCode)),
   },
   { head: 'VERSION', wide: true, cell: (view) => String(view.generation) },
+  { head: 'VARIANT', wide: true, cell: (view) => view.variant ?? '' },
   { head: 'REPLACES', wide: true, cell: (view) => view.replaces ?? '' },
   { head: 'SINCE', wide: true, cell: (view, context) => age(view.sinceMs, context) },
   { head: 'AGE', wide: true, cell: (view, context) => age(view.createdAtMs, context) },

@@ -6,14 +6,21 @@
  * Holds E1 (an update is saved before it is acknowledged and before anything starts), E5 (an
  * assignment that does not fit is refused) and E6 (a refusal is saved before it is reported).
  */
-import type { Assignment } from '../model/messages.ts';
+
+import { must } from '../base/assert.ts';
+import { chooseVariant } from '../capacity/variant-choice.ts';
+import type { Assignment, SentAssignment } from '../model/messages.ts';
 import { isSameProgram } from '../model/spec-change.ts';
+import { nameOfVariant } from '../model/variant-schema.ts';
+import { plainSpecOf } from '../model/variants.ts';
 import type { DesiredUpdate } from '../uplink/uplink-session.ts';
 import type { EmitEffect } from './contract.ts';
 import { InstanceOnNode } from './instance-on-node.ts';
 import type { NodeResources } from './node-resources.ts';
 import type { StoredAssignments } from './stored-assignments.ts';
 import { Withdrawal } from './withdrawal.ts';
+
+type NodeUpdate = DesiredUpdate<Assignment>;
 
 export class DesiredState {
   readonly #instances: Map<string, InstanceOnNode>;
@@ -22,7 +29,7 @@ export class DesiredState {
   #epoch = '';
   #version = 0;
   /** Updates that are being saved, oldest first. */
-  readonly #unsaved: DesiredUpdate[] = [];
+  readonly #unsaved: NodeUpdate[] = [];
   /** Saves are numbered from 1 and finish in order: these are the latest begun and finished. */
   #latestSave = 0;
   #finishedSave = 0;
@@ -54,7 +61,8 @@ export class DesiredState {
     this.#saveRefusals();
   }
 
-  updateReceived(update: DesiredUpdate, nowMs: number): void {
+  updateReceived(sent: DesiredUpdate, nowMs: number): void {
+    const update = { ...sent, set: sent.set.map((assignment) => this.#withVariant(assignment)) };
     this.#unsaved.push(update);
     this.#applyWithdrawals(update, nowMs);
     this.#applyRemovals(update);
@@ -87,7 +95,25 @@ export class DesiredState {
     this.#saveRefusals();
   }
 
-  #apply(update: DesiredUpdate, nowMs: number): void {
+  /**
+   * An instance keeps its variant, also if the node has found another runtime meanwhile. If the
+   * node can run none, it takes one of its architecture, and `lackFor` names the missing runtime.
+   */
+  #withVariant({ spec, ...assignment }: SentAssignment): Assignment {
+    if (spec.runtime !== undefined) return { ...assignment, spec };
+    const { variants } = spec;
+    const { architecture, runtimes } = this.#resources.platform;
+    const instance = this.#instances.get(assignment.id);
+    const kept = instance?.refusal === null ? instance.assignment.spec.variant : undefined;
+    const variant =
+      variants.find((one) => nameOfVariant(one) === kept) ??
+      chooseVariant(variants, { architecture, runtimes }) ??
+      chooseVariant(variants, { architecture, runtimes: variants.map(({ runtime }) => runtime) }) ??
+      must(variants[0], 'a variant');
+    return { ...assignment, spec: plainSpecOf(spec, variant) };
+  }
+
+  #apply(update: NodeUpdate, nowMs: number): void {
     this.#epoch = update.epoch;
     this.#version = update.version;
     this.#applyRemovals(update);
@@ -97,7 +123,7 @@ export class DesiredState {
   }
 
   /** An instance that is removed again, but not withdrawn, ends at once. */
-  #applyWithdrawals({ unset, unused, withdrawn }: DesiredUpdate, nowMs: number): void {
+  #applyWithdrawals({ unset, unused, withdrawn }: NodeUpdate, nowMs: number): void {
     for (const id of unset) {
       const instance = this.#instances.get(id);
       if (!instance) continue;
@@ -106,7 +132,7 @@ export class DesiredState {
     }
   }
 
-  #applyRemovals(update: DesiredUpdate): void {
+  #applyRemovals(update: NodeUpdate): void {
     const kept = new Set(update.set.map(({ id }) => id));
     const removed = update.all
       ? [...this.#instances.keys()].filter((id) => !kept.has(id))

@@ -68,6 +68,7 @@ export class InstanceOnNode {
       restarts: 0,
       sinceMs: nowMs,
       exitCode: null,
+      variant: assignment.spec.variant,
     };
   }
 

@@ -7,6 +7,7 @@
 import { countDevices, findScarceKind } from '../capacity/device-counts.ts';
 import { distanceKm } from '../capacity/geo.ts';
 import { summaryOfNode } from '../capacity/summaries.ts';
+import type { NodePlatform } from '../capacity/variant-choice.ts';
 import { add, fits, requirementOf, subtract, withDevices, ZERO } from '../capacity/vectors.ts';
 import type { DeviceReport } from '../model/devices.ts';
 import type { Assignment } from '../model/messages.ts';
@@ -60,6 +61,10 @@ export class NodeResources {
   devicesChanged(devices: readonly DeviceReport[]): void {
     this.#devices = devices;
     this.#total = withDevices(this.#total, countDevices(devices));
+  }
+
+  get platform(): NodePlatform {
+    return { architecture: this.#node.architecture, runtimes: this.#runtimes };
   }
 
   addRuntime(runtime: RuntimeName): void {

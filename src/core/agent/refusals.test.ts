@@ -1,6 +1,7 @@
 /** Refusals, resources of removed instances, and starts after a crash, each over a restart. */
+
 import { expect, it } from 'vitest';
-import { type Assignment, assignmentSchema } from '../model/messages.ts';
+import type { Assignment } from '../model/messages.ts';
 import { serviceSpecSchema } from '../model/service.ts';
 import { Agent } from './agent.ts';
 import type { AgentEffect, AgentInput, RecoveredInstance } from './contract.ts';
@@ -10,11 +11,11 @@ import { testNodeInit } from './testing.ts';
 const NOW_MS = 1_000_000;
 
 function assignment(id: string, cpu: number): Assignment {
-  return assignmentSchema.parse({
+  return {
     id,
     service: 'web',
-    spec: { runtime: 'process', command: ['serve'], resources: { cpu } },
-  });
+    spec: serviceSpecSchema.parse({ runtime: 'process', command: ['serve'], resources: { cpu } }),
+  };
 }
 
 /** A node with one core. */

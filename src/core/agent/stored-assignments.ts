@@ -4,7 +4,7 @@ import * as z from 'zod/mini';
 import { CodedError } from '../model/errors.ts';
 import { migrationOrderSchema } from '../model/live-migration.ts';
 import type { Assignment } from '../model/messages.ts';
-import { readSpec, SPEC_FORMAT, writeSpec } from '../model/stored-spec.ts';
+import { readPlainSpec, SPEC_FORMAT, writeSpec } from '../model/stored-spec.ts';
 
 export interface StoredAssignments {
   readonly epoch: string;
@@ -78,7 +78,7 @@ export function readStoredAssignments(text: string): StoredAssignments {
     );
     const read = ({ spec, ...others }: z.output<typeof storedAssignmentsList>[number]) => ({
       ...others,
-      spec: readSpec(spec, format),
+      spec: readPlainSpec(spec, format),
     });
     return { ...rest, assignments: assignments.map(read), leaving: leaving.map(read) };
   } catch (cause) {

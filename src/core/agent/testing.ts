@@ -1,5 +1,11 @@
 /** A node for tests of the agent. */
-import type { Assignment, DesiredMessage, Hello, Report } from '../model/messages.ts';
+import type {
+  Assignment,
+  DesiredMessage,
+  Hello,
+  Report,
+  SentAssignment,
+} from '../model/messages.ts';
 import { serviceSpecSchema } from '../model/service.ts';
 import { Agent, type AgentInit } from './agent.ts';
 import type { AgentEffect, AgentInput, RecoveredInstance } from './contract.ts';
@@ -68,7 +74,7 @@ export class TestNode {
   }
 
   want(
-    set: readonly Assignment[],
+    set: readonly SentAssignment[],
     unset: readonly string[] = [],
     more: Partial<DesiredMessage> = {},
   ): void {

@@ -1,4 +1,4 @@
-/** The limits of devices: a part of limits.ts. */
+/** The limits of devices and variants: a part of limits.ts. */
 export const deviceLimits = {
   /** Devices of one node. Protects its reports. The node ignores further ones, and says so. */
   nodeDevices: 64,
@@ -7,4 +7,6 @@ export const deviceLimits = {
    * totals of a cluster leave out kinds that operators have named.
    */
   deviceKinds: 32,
+  /** Variants of one service. Protects the log, and the messages to children, which carry all. */
+  variants: 8,
 } as const;

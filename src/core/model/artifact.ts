@@ -30,6 +30,8 @@ export const instanceBlobSchema = z.strictObject({
   /** Of the artifact, for people. */
   name: z.string(),
   path: z.string(),
+  /** Only nodes that run this variant need it. */
+  variant: z.optional(z.string()),
 });
 export type InstanceBlob = z.output<typeof instanceBlobSchema>;
 

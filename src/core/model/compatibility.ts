@@ -44,7 +44,8 @@ function rebuild(schema: Schema): Schema {
         name,
         tolerant(field),
       ]);
-      return changed(schema, { shape: Object.fromEntries(fields), catchall: undefined });
+      const catchall = isLoose(def) ? def.catchall : undefined;
+      return changed(schema, { shape: Object.fromEntries(fields), catchall });
     }
     case 'array':
       return changed(schema, { element: tolerant(def.element) });
@@ -62,6 +63,11 @@ function rebuild(schema: Schema): Schema {
   }
 }
 
+/** Whether unknown fields belong to the value, as those of a variant do. */
+function isLoose({ catchall }: z.core.$ZodObjectDef): boolean {
+  return catchall?._zod.def.type === 'unknown';
+}
+
 function changed(schema: Schema, changes: object): Schema {
   const { def } = schema._zod;
   const checks = (def.checks ?? []).filter((check) => !manifestChecks.has(check));
@@ -73,6 +79,7 @@ export function withoutDefaults(schema: Schema, value: unknown): unknown {
   const { def } = (schema as z.core.$ZodTypes)._zod;
   switch (def.type) {
     case 'object':
+      if (isLoose(def)) return value;
       return objectWithoutDefaults(def.shape as Fields, value as Readonly<Record<string, unknown>>);
     case 'array':
       return (value as readonly unknown[]).map((element) => withoutDefaults(def.element, element));

@@ -127,7 +127,8 @@ const FIRST_RUNTIMES: readonly unknown[] = ['process', 'python', 'container'];
 
 /** `spec`: of a service or of any other resource, such as a task. */
 function needsRuntimesFeature(spec: unknown): boolean {
-  if (typeof spec !== 'object' || spec === null || !('runtime' in spec)) return false;
+  if (typeof spec !== 'object' || spec === null) return false;
+  if (!('runtime' in spec)) return 'variants' in spec;
   const { resources } = spec as Partial<ServiceSpec>;
   return !FIRST_RUNTIMES.includes(spec.runtime) || resources?.devices !== undefined;
 }

@@ -27,10 +27,11 @@ import { nodeUseSchema } from './node-use.ts';
 import { closedPortSchema, publishedAddressesSchema, publishedPortSchema } from './publish.ts';
 import { childReadingsSchema } from './readings.ts';
 import { capacityGridSchema, instanceUsageSchema } from './self-organising.ts';
-import { nameSchema, type PortSpec } from './service.ts';
+import { nameSchema, type PlainSpec, type PortSpec } from './service.ts';
 import { storedSpecSchema, writeSpec } from './stored-spec.ts';
 import { summarySchema } from './summary.ts';
 import { taskOrdersSchema, taskReportSchema, withStoredPrograms } from './task-messages.ts';
+import { variantNameSchema } from './variant-schema.ts';
 
 export const UPLINK_VERSION = 1;
 
@@ -80,6 +81,8 @@ export const instanceReportSchema = z.strictObject({
   exitCode: z.nullable(z.int()),
   /** It stays in the report after a restart of the instance. Older parents do not know it. */
   lastFailure: z.optional(failureSchema),
+  /** The variant that the node has chosen. */
+  variant: z.optional(variantNameSchema),
   /** Set while a RUNNING instance fails its readiness check. Older parents do not know it. */
   ready: z.optional(z.literal(false)),
   /**
@@ -146,7 +149,12 @@ export const assignmentSchema = z.strictObject({
   /** During a live migration. Only children with the feature `runtimes` run virtual machines. */
   migration: z.optional(migrationOrderSchema),
 });
-export type Assignment = z.output<typeof assignmentSchema>;
+/** Its spec may have variants. */
+export type SentAssignment = z.output<typeof assignmentSchema>;
+/** On a node, which has chosen the variant. */
+export interface Assignment extends Omit<SentAssignment, 'spec'> {
+  readonly spec: PlainSpec;
+}
 
 export const helloSchema = z.strictObject({
   type: z.literal('hello'),

@@ -13,6 +13,8 @@ const usedSecretSchema = z.strictObject({
   onChange: z._default(z.enum(['restart', 'signal', 'none']), 'restart'),
   /** It is the login for the registry of the image. */
   isImageLogin: z._default(z.boolean(), false),
+  /** The login is for the image of this variant. */
+  variant: z.optional(z.string()),
   /** It is the certificate of these hosts. The node ends TLS with it for their users. */
   hosts: z.optional(z.array(z.string())),
   /** A keyed digest of the contents. It is the same as long as they are. */
@@ -65,7 +67,7 @@ export interface ImageLogin {
 }
 
 export function imageLoginOf(spec: {
-  readonly runtime: ServiceSpec['runtime'];
+  readonly runtime?: ServiceSpec['runtime'];
   readonly imageLogin?: string | undefined;
 }): string | undefined {
   return spec.runtime === 'container' ? spec.imageLogin : undefined;
@@ -78,10 +80,14 @@ export interface SecretContents {
   readonly imageLogin: ImageLogin | null;
 }
 
-/** `values`: of each secret in `used`. A later secret wins over an earlier one. */
+/**
+ * `values`: of each secret in `used`. A later secret wins over an earlier one. `variant`: that of
+ * the instance, whose registry must not get the login for another one.
+ */
 export function contentsOf(
   used: readonly UsedSecret[],
   values: readonly SecretValues[],
+  variant?: string,
 ): SecretContents {
   const env: Record<string, string> = {};
   const files = new Map<string, InstanceFile>();
@@ -89,7 +95,7 @@ export function contentsOf(
   for (const [index, use] of used.entries()) {
     const { folder, onChange } = use;
     const { username = '', password = '', registry } = values[index] ?? {};
-    if (use.isImageLogin) imageLogin = { username, password, registry };
+    if (use.isImageLogin && use.variant === variant) imageLogin = { username, password, registry };
     else if (isForProgram(use))
       for (const [key, text] of Object.entries(values[index] ?? {})) {
         if (folder !== undefined) {

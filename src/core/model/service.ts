@@ -11,6 +11,7 @@ import type { InstanceBlob } from './artifact.ts';
 import { forManifests } from './compatibility.ts';
 import { TARGET_CHOICES } from './connections.ts';
 import { checkContainer, hostAccessFields, IMAGE_PULL_POLICIES } from './container.ts';
+import { checkDeclaredSpec } from './declared-spec.ts';
 import { deviceCountsSchema } from './devices.ts';
 import {
   cpuSchema,
@@ -26,14 +27,13 @@ import { labelsSchema } from './labels.ts';
 import { nearnessSchema } from './nearness.ts';
 import { objectUseSchema } from './object.ts';
 import { publishSchema } from './publish.ts';
-import { checkAbilities, DEFAULT_STOP_GRACE_MS } from './runtime-abilities.ts';
-import { findSharedFolder, type UsedSecrets } from './secrets.ts';
+import { DEFAULT_STOP_GRACE_MS } from './runtime-abilities.ts';
+import type { UsedSecrets } from './secrets.ts';
 import { checkUserPorts, selfOrganisingSchema } from './self-organising.ts';
-import { explainMisspelt } from './templates.ts';
 import { disconnectSchema, restartSchema, updateSchema } from './update-and-restart.ts';
+import { checkHasVariants, checkVariants, variantsSchema } from './variant-schema.ts';
 import { checkVm } from './vm.ts';
 import { checkVolumes, volumesSchema } from './volume.ts';
-import { checkModule } from './wasm.ts';
 
 export const API_VERSION = 'tendril/v1';
 
@@ -320,74 +320,64 @@ const vmSpec = z.strictObject({
 const specs = [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] as const;
 const runtimes = specs.flatMap(({ shape }) => shape.runtime.def.values);
 
-export const serviceSpecSchema = z
-  .discriminatedUnion('runtime', specs, {
-    error: (issue) =>
-      issue.code === 'invalid_union' ? `runtime is one of ${runtimes.join(', ')}` : undefined,
-  })
-  .check(
-    z.refine(
-      (spec) =>
-        spec.runtime === 'container' || spec.user === undefined || spec.isolation === undefined,
-      {
-        error: 'isolation: none runs it as tendril does; leave out user, or this',
-        path: ['isolation'],
-      },
-    ),
-    (context) => {
-      context.issues.push(...checkHealthPorts(context.value), ...checkContainer(context.value));
+const RUNTIME_HINT = `runtime is one of ${runtimes.join(', ')}`;
+const runtimeError = {
+  error: ({ code }: z.core.$ZodRawIssue) => (code === 'invalid_union' ? RUNTIME_HINT : undefined),
+};
+
+/** Of a service without variants. */
+export const serviceSpecSchema = z.discriminatedUnion('runtime', specs, runtimeError).check(
+  z.refine(
+    (spec) =>
+      spec.runtime === 'container' || spec.user === undefined || spec.isolation === undefined,
+    {
+      error: 'isolation: none runs it as tendril does; leave out user, or this',
+      path: ['isolation'],
     },
-    (context) => {
-      context.issues.push(...checkUserPorts(context.value), ...checkVolumes(context.value));
-      context.issues.push(...checkVm(context.value));
-    },
-  );
-/**
- * `sealed` and `blobs`: what the orchestrator has put in the place of `secrets` and `imageLogin`,
- * and of `artifacts` and `imageArchive`.
- */
-export type ServiceSpec = z.output<typeof serviceSpecSchema> & {
+  ),
+  (context) => {
+    context.issues.push(...checkHealthPorts(context.value), ...checkContainer(context.value));
+  },
+  (context) => {
+    context.issues.push(...checkUserPorts(context.value), ...checkVolumes(context.value));
+  },
+  // A cluster shows the specs of its parent, in which blobs have replaced the boot files.
+  forManifests(z.superRefine((spec, { issues }) => void issues.push(...checkVm(spec)))),
+);
+
+export const variantsSpecSchema = z.strictObject({
+  runtime: z.optional(z.undefined()),
+  variants: variantsSchema,
+  ...common,
+});
+
+/** What the orchestrator has put in the place of the names of secrets and artifacts. */
+interface SpecContents {
   readonly sealed?: UsedSecrets | undefined;
   readonly blobs?: readonly InstanceBlob[] | undefined;
-};
-export type RuntimeName = ServiceSpec['runtime'];
+}
+/** What a node runs. `variant`: the name of the variant from which it was made. */
+export type PlainSpec = z.output<typeof serviceSpecSchema> &
+  SpecContents & { readonly variant?: string | undefined };
+export type SpecWithVariants = z.output<typeof variantsSpecSchema> & SpecContents;
+export type ServiceSpec = PlainSpec | SpecWithVariants;
+export type RuntimeName = PlainSpec['runtime'];
 export type Position = z.output<typeof positionSchema>;
 export type PortSpec = ServiceSpec['ports'][number];
 export type PortProtocol = PortSpec['protocol'];
 
-/**
- * The path of a text with a NUL character in `value`; null: there is none. The operating system
- * ends each text at a NUL, so no program can receive one. New manifests with a NUL are refused.
- * Specs that were stored before this check are still read, but their instances fail.
- */
-export function pathOfNul(value: unknown): (string | number)[] | null {
-  if (typeof value === 'string') return value.includes('\0') ? [] : null;
-  if (typeof value !== 'object' || value === null) return null;
-  for (const [key, part] of Object.entries(value)) {
-    const path = pathOfNul(part);
-    if (path !== null) return [Array.isArray(value) ? Number(key) : key, ...path];
-  }
-  return null;
-}
-
-const declaredSpecSchema = serviceSpecSchema.check((context) => {
-  const refuse = (path: (string | number)[], message: string) =>
-    context.issues.push({ code: 'custom', path, message, input: context.value });
-  context.issues.push(...checkAbilities(context.value), ...checkModule(context.value));
-  const path = pathOfNul(context.value);
-  if (path !== null) refuse(path, 'has a NUL character, which no program can be given');
-  const { env, files } = context.value;
-  for (const [place, text] of [
-    ...Object.entries(env).map(([name, value]) => [['env', name], value] as const),
-    ...files.map((file, at) => [['files', at, 'text'], file.text] as const),
-  ]) {
-    const problem = explainMisspelt(text);
-    if (problem !== null) refuse([...place], problem);
-  }
-  const shared = findSharedFolder(context.value);
-  if (shared !== null)
-    refuse(['secrets', shared, 'folder'], 'needs a folder with nothing else in it');
-});
+const declaredPlainSchema = serviceSpecSchema.check(checkDeclaredSpec);
+const declaredSpecSchema = z.discriminatedUnion(
+  'runtime',
+  [
+    declaredPlainSchema,
+    variantsSpecSchema.check(
+      checkHasVariants(RUNTIME_HINT),
+      checkVariants(declaredPlainSchema, Object.keys(common)),
+    ),
+  ],
+  runtimeError,
+);
 
 export const serviceSchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),

@@ -2,11 +2,20 @@
  * The form in which specs of services are stored and sent. It omits defaults, so that the previous
  * and the next version of tendril can read it.
  */
+
 import * as z from 'zod/mini';
+import { assert } from '../base/assert.ts';
 import { instanceBlobSchema } from './artifact.ts';
 import { tolerant, withoutDefaults } from './compatibility.ts';
 import { sealedSecretsSchema } from './secrets.ts';
-import { DEFAULT_MEMORY_BYTES, type ServiceSpec, serviceSpecSchema } from './service.ts';
+import {
+  DEFAULT_MEMORY_BYTES,
+  type PlainSpec,
+  type ServiceSpec,
+  serviceSpecSchema,
+  variantsSpecSchema,
+} from './service.ts';
+import { checkVariants, variantNameSchema } from './variant-schema.ts';
 
 /**
  * The format of stored specs. Data without a format number has format 1.
@@ -22,14 +31,19 @@ const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSc
 const contents = {
   sealed: z.optional(sealedSecretsSchema),
   blobs: z.optional(z.readonly(z.array(instanceBlobSchema))),
+  variant: z.optional(variantNameSchema),
 };
-/** A spec in the log, in the state and in messages. */
-export const storedSpecSchema = z.discriminatedUnion('runtime', [
+export const storedPlainSpecSchema = z.discriminatedUnion('runtime', [
   z.extend(processSpec, contents),
   z.extend(scriptSpec, contents),
   z.extend(containerSpec, contents),
   z.extend(vmSpec, contents),
   z.extend(wasmSpec, contents),
+]);
+/** A spec in the log, in the state and in messages. */
+export const storedSpecSchema = z.discriminatedUnion('runtime', [
+  ...storedPlainSpecSchema.def.options,
+  z.extend(variantsSpecSchema, contents).check(checkVariants(tolerant(storedPlainSpecSchema), [])),
 ]);
 
 const storedForms = new WeakMap<ServiceSpec, unknown>();
@@ -41,6 +55,13 @@ export function writeSpec(spec: ServiceSpec): unknown {
   const stored = withoutDefaults(storedSpecSchema, spec);
   storedForms.set(spec, stored);
   return stored;
+}
+
+/** For what a node or a task has stored. Throws also if the spec has variants. */
+export function readPlainSpec(stored: unknown, format?: number): PlainSpec {
+  const spec = readSpec(stored, format);
+  assert(spec.runtime !== undefined, 'a spec without variants');
+  return spec;
 }
 
 /** Throws if the spec is not valid. */

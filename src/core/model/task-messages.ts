@@ -7,8 +7,8 @@ import { limits } from '../base/limits.ts';
 import { fileBlobSchema } from './artifact.ts';
 import { durationSchema, filePathSchema } from './fields.ts';
 import { objectKeySchema, placeKeySchema } from './object.ts';
-import { COVERAGES, nameSchema, type ServiceSpec } from './service.ts';
-import { storedSpecSchema, writeSpec } from './stored-spec.ts';
+import { COVERAGES, nameSchema, type PlainSpec } from './service.ts';
+import { storedPlainSpecSchema, writeSpec } from './stored-spec.ts';
 
 /** Where a task runs, how often it is tried, and for how long. */
 export const taskRulesSchema = z.strictObject({
@@ -70,7 +70,7 @@ export type TaskRules = z.output<typeof taskRulesSchema>;
 
 /** What a run executes. Orchestrators and nodes treat the program like that of a service. */
 export interface TaskWork {
-  readonly program: ServiceSpec;
+  readonly program: PlainSpec;
   readonly rules: TaskRules;
 }
 
@@ -93,7 +93,11 @@ export const taskOrdersSchema = z.strictObject({
   works: z._default(
     z
       .array(
-        z.strictObject({ number: workNumber, program: storedSpecSchema, rules: taskRulesSchema }),
+        z.strictObject({
+          number: workNumber,
+          program: storedPlainSpecSchema,
+          rules: taskRulesSchema,
+        }),
       )
       .check(z.maxLength(limits.taskLeases)),
     [],

@@ -50,7 +50,7 @@ describe('validate', () => {
     [
       'an unknown field',
       { resources: { gpu: 1 } },
-      'spec.resources.gpu: unknown field; known here: cpu, memory, disk',
+      'spec.resources.gpu: unknown field; known here: cpu, memory, disk, devices',
     ],
     [
       'an unknown runtime',

@@ -11,7 +11,7 @@ import { endpointSchema, failureSchema } from './messages.ts';
 import { nodeUseSchema } from './node-use.ts';
 import { openPortSchema } from './publish.ts';
 import { groupViewSchema } from './replicas.ts';
-import { nameSchema, serviceSpecSchema } from './service.ts';
+import { nameSchema, serviceSpecSchema, variantsSpecSchema } from './service.ts';
 import { summarySchema } from './summary.ts';
 import { TOKEN_ROLES } from './token.ts';
 
@@ -30,6 +30,8 @@ export const SERVICE_PHASES = [
 ] as const;
 export type ServicePhase = (typeof SERVICE_PHASES)[number];
 
+const shownSpecSchema = z.discriminatedUnion('runtime', [serviceSpecSchema, variantsSpecSchema]);
+
 export const serviceViewSchema = z.strictObject({
   name: z.string(),
   labels: labelsSchema,
@@ -45,7 +47,7 @@ export const serviceViewSchema = z.strictObject({
   running: z.int(),
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  spec: serviceSpecSchema,
+  spec: shownSpecSchema,
   /** The last update, if it has failed and the service has returned to an earlier version. */
   failedUpdate: z._default(
     z.nullable(z.strictObject({ generation: z.int(), reason: z.string() })),
@@ -79,7 +81,7 @@ export const versionViewSchema = z.strictObject({
   change: z.string(),
   /** Why it has failed; empty: it has not. */
   reason: z.string(),
-  spec: serviceSpecSchema,
+  spec: shownSpecSchema,
 });
 export type VersionView = z.output<typeof versionViewSchema>;
 
@@ -101,6 +103,8 @@ export const instanceViewSchema = z.strictObject({
   child: z.nullable(z.string()),
   /** The path to its node, such as `n2` or `garching/n2`; empty: not known yet. */
   node: z.string(),
+  /** The variant that its node has chosen. Missing: the service has none, or it is not known yet. */
+  variant: z.optional(z.string()),
   /** Whether it runs and passes its readiness check. Earlier releases do not say so. */
   ready: z._default(z.boolean(), true),
   /** Only while it is ready. */

@@ -6,7 +6,7 @@
 
 import { must, unreachable } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
-import type { Assignment } from '../model/messages.ts';
+import type { SentAssignment } from '../model/messages.ts';
 import type { ClientRequest } from '../model/requests.ts';
 import { changeOf, isSameProgram } from '../model/spec-change.ts';
 import { applyTaskStep } from '../tasks/steps.ts';
@@ -155,7 +155,7 @@ function answerOnce(
 function changeParentSpec(
   state: OrchestratorState,
   service: ServiceRecord,
-  { restart, ...assignment }: Assignment,
+  { restart, ...assignment }: SentAssignment,
   changes: Changes,
 ): void {
   const spec = specOfAssignment(assignment.spec);

@@ -303,6 +303,7 @@ function upwardReport(
     restarts: report?.restarts ?? 0,
     exitCode: report?.exitCode ?? null,
     lastFailure: report?.lastFailure,
+    variant: report?.variant,
     ready: report?.ready,
     ...(service.migration && { migration: report?.migration }),
     ...(spec.selfOrganising ? progressOfCopies(service, context) : {}),

@@ -5,7 +5,7 @@
 import { must } from '../base/assert.ts';
 import type { CandidateFacts, ChainLink, DecidedBy, PlacementFacts } from '../model/decisions.ts';
 import type { Formation } from '../model/formation.ts';
-import type { Assignment } from '../model/messages.ts';
+import type { SentAssignment } from '../model/messages.ts';
 import type { ContentsOrders } from '../model/node-contents.ts';
 import type { PublishedPort } from '../model/publish.ts';
 import type { ReplicaRecord } from '../model/replicas.ts';
@@ -155,7 +155,7 @@ export type Command =
       readonly version: number;
       /** Whether `set` is all that the parent wants. Then all other instances have to stop. */
       readonly all: boolean;
-      readonly set: readonly Assignment[];
+      readonly set: readonly SentAssignment[];
       readonly unset: readonly string[];
       readonly withdrawn?: readonly string[] | undefined;
       readonly unused?: readonly string[] | undefined;

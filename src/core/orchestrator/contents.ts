@@ -8,7 +8,9 @@ import type { SealedSecretSpec } from '../kinds/secret/schema.ts';
 import type { BlobReference } from '../model/artifact.ts';
 import { IMAGE_ARCHIVE_PATH, imageArchiveOf } from '../model/container.ts';
 import { imageLoginOf, type UsedSecret, VARIABLE_PATTERN } from '../model/secrets.ts';
-import type { InstanceFile, ServiceSpec } from '../model/service.ts';
+import type { InstanceFile, PlainSpec, ServiceSpec, SpecWithVariants } from '../model/service.ts';
+import type { Variant } from '../model/variant-schema.ts';
+import { plainSpecsOf } from '../model/variants.ts';
 import { bootArtifactsOf, WITHOUT_BOOT_FILES } from '../model/vm.ts';
 import type { ResourceRecord } from './records.ts';
 
@@ -18,11 +20,12 @@ interface Contents {
 }
 
 /** A service or a task. */
-type UserOfContents = Pick<ServiceSpec, 'runtime' | 'configs' | 'secrets' | 'artifacts'> &
+type UserOfContents = Pick<PlainSpec, 'runtime' | 'configs' | 'secrets' | 'artifacts'> &
   Partial<Pick<ServiceSpec, 'publish'>>;
 
 /** The configs, secrets and artifacts that the service or the task uses, as `Config/web`. */
-export function resourcesUsedBy(spec: UserOfContents): string[] {
+export function resourcesUsedBy(spec: UserOfContents | SpecWithVariants): string[] {
+  if (spec.runtime === undefined) return [...new Set(plainSpecsOf(spec).flatMap(resourcesUsedBy))];
   const imageLogin = imageLoginOf(spec);
   return [
     ...spec.configs.map(({ name }) => `Config/${name}`),
@@ -34,7 +37,12 @@ export function resourcesUsedBy(spec: UserOfContents): string[] {
 }
 
 /** What the service uses and what does not exist, for a person to read. */
-export function missingContents(state: Contents, spec: UserOfContents): string[] {
+export function missingContents(
+  state: Contents,
+  spec: UserOfContents | SpecWithVariants,
+): string[] {
+  if (spec.runtime === undefined)
+    return [...new Set(plainSpecsOf(spec).flatMap((plain) => missingContents(state, plain)))];
   const missing = resourcesUsedBy(spec).flatMap((resource) => {
     const [kind = '', name = ''] = resource.split('/');
     return state.resource(kind, name) ? [] : `${kind.toLowerCase()} ${name}`;
@@ -73,6 +81,8 @@ function certificatesOf({ publish = [] }: Pick<UserOfContents, 'publish'>): read
  * Variables of the service win over those of its secrets, and these over those of its configs. A
  * later config or secret wins over an earlier one.
  */
+export function withContents(state: Contents, spec: PlainSpec): PlainSpec;
+export function withContents(state: Contents, spec: ServiceSpec): ServiceSpec;
 export function withContents(state: Contents, spec: ServiceSpec): ServiceSpec {
   if (resourcesUsedBy(spec).length === 0) return spec;
   const env: Record<string, string> = {};
@@ -99,27 +109,50 @@ export function withContents(state: Contents, spec: ServiceSpec): ServiceSpec {
     blobs: blobsOf(state, spec),
     publish: spec.publish.map(({ certificate: _, ...port }) => port),
   };
+  if (spec.runtime === undefined)
+    return { ...spec, ...contents, variants: spec.variants.map(withoutNames) };
   if (spec.runtime === 'vm') return { ...spec, ...contents, ...WITHOUT_BOOT_FILES };
   return spec.runtime === 'container'
     ? { ...spec, ...contents, imageLogin: undefined, imageArchive: undefined }
     : { ...spec, ...contents };
 }
 
+/** The fields that name secrets or artifacts. A cluster would look for them among its own. */
+const NAMING_FIELDS = [
+  'artifacts',
+  'imageLogin',
+  'imageArchive',
+  ...Object.keys(WITHOUT_BOOT_FILES),
+];
+
+function withoutNames(variant: Variant): Variant {
+  const kept = { ...variant };
+  for (const field of NAMING_FIELDS) delete kept[field];
+  return kept;
+}
+
 function blobsOf(state: Contents, spec: ServiceSpec): ServiceSpec['blobs'] {
-  const blobs = artifactsOf(spec).flatMap(({ name, path }) => {
-    const present = artifactNamed(state, name);
-    return present ? { name, path, ...present } : [];
-  });
+  const blobs = plainSpecsOf(spec).flatMap((plain) =>
+    artifactsOf(plain).flatMap(({ name, path }) => {
+      const present = artifactNamed(state, name);
+      return present ? { name, path, ...present, ...variantOf(plain) } : [];
+    }),
+  );
   return blobs.length === 0 ? undefined : blobs;
 }
 
+function variantOf({ variant }: PlainSpec): Pick<PlainSpec, 'variant'> {
+  return variant === undefined ? {} : { variant };
+}
+
 function sealedSecretsOf(state: Contents, spec: ServiceSpec): ServiceSpec['sealed'] {
-  const imageLogin = imageLoginOf(spec);
   const uses: Omit<UsedSecret, 'digest'>[] = [
     ...spec.secrets.map((use) => ({ ...use, isImageLogin: false })),
-    ...(imageLogin === undefined
-      ? []
-      : [{ name: imageLogin, onChange: 'none', isImageLogin: true } as const]),
+    ...plainSpecsOf(spec).flatMap((plain) => {
+      const name = imageLoginOf(plain);
+      if (name === undefined) return [];
+      return { name, onChange: 'none', isImageLogin: true, ...variantOf(plain) } as const;
+    }),
     ...certificatesOf(spec).map((name) => {
       const ports = spec.publish.filter(({ certificate }) => certificate === name);
       const hosts = ports.flatMap(({ host }) => host ?? []);

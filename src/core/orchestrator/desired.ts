@@ -5,7 +5,7 @@
  */
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
-import type { Assignment, DesiredMessage } from '../model/messages.ts';
+import type { DesiredMessage, SentAssignment } from '../model/messages.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { type PlaceValues, withClusterValues } from '../model/templates.ts';
 import type { ObservedChild } from './observed-child.ts';
@@ -22,7 +22,7 @@ export function assignmentFor(
   state: OrchestratorState,
   instance: InstanceRecord,
   { canReplace, cluster }: Pick<DesiredContext, 'canReplace' | 'cluster'>,
-): Assignment {
+): SentAssignment {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
   const { toCluster, toNode } = sentSpecsOf(state.specOf(instance), cluster, state.name);
   const isCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
@@ -124,7 +124,7 @@ export function desiredSince(
   const messages: DesiredMessage[] = [];
   let reached = from;
   for (let start = 0; start < steps.length; ) {
-    const set: Assignment[] = [];
+    const set: SentAssignment[] = [];
     const unset: string[] = [];
     const withdrawn: string[] = [];
     const unused: string[] = [];

@@ -1,9 +1,11 @@
 /** Chooses among the candidates that have passed the filter by the scores of the policy module. */
+
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import { ok, type Result, refused } from '../base/result.ts';
 import type { ModuleFacts } from '../model/decisions.ts';
 import type { PolicyService } from '../model/policy-module.ts';
+import { nameOfVariant } from '../model/variant-schema.ts';
 import type { RefusalView } from '../model/views.ts';
 import { questionOf } from '../placement/policy-question.ts';
 import { type RankedChoice, Ranking } from '../placement/ranking.ts';
@@ -74,6 +76,7 @@ export function describeService(
   { labels, service: name }: ServiceRecord,
   { demand, isOwnPolicy, policy }: PlacementDemand,
 ): PolicyService {
-  const { need: resources, runtime } = demand;
+  const { need: resources, runtime: offered } = demand;
+  const runtime = typeof offered === 'string' ? offered : offered.map(nameOfVariant).join();
   return { name, labels, runtime, resources, policy: isOwnPolicy ? policy : null };
 }

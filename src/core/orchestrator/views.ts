@@ -125,6 +125,7 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
     restarts: report?.restarts ?? 0,
     exitCode: report?.exitCode ?? null,
     lastFailure: report?.lastFailure,
+    variant: report?.variant,
     createdAtMs: instance.createdAtMs,
     sinceMs: Math.max(
       report?.sinceMs ?? 0,

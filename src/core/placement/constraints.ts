@@ -6,9 +6,12 @@
  * only the child can see, such as a node by name deep inside a cluster. It is worth asking a child
  * that may meet the constraint, since the child can refuse.
  */
+
 import { distanceKm, leastDistanceKm } from '../capacity/geo.ts';
+import { chooseVariant } from '../capacity/variant-choice.ts';
 import { type Feature, hasFeature, versionOf } from '../model/features.ts';
 import { type SummaryGroup, UNCLEAR } from '../model/summary.ts';
+import { nameOfVariant, type Variant } from '../model/variant-schema.ts';
 import { distanceText } from './amounts.ts';
 import type { Candidate, Demand } from './requirement.ts';
 
@@ -146,7 +149,7 @@ export function groupConstraintsOf(
   const { architectures, area, labels, location, runtime } = demand;
   return [
     ...(architectures.length > 0 ? [architectureConstraint(architectures)] : []),
-    runtimeConstraint(runtime),
+    typeof runtime === 'string' ? runtimeConstraint(runtime) : variantConstraint(runtime),
     ...labels.map(([key, value]) => labelConstraint(key, value)),
     ...(location === null ? [] : [locationConstraint(location)]),
     ...(area === null ? [] : [areaConstraint(area)]),
@@ -180,6 +183,29 @@ function runtimeConstraint(runtime: string): GroupConstraint {
     reason: (groups, kind) => {
       const others = listOf(groups.flatMap(({ runtimes }) => runtimes));
       return `has no ${kind === 'node' ? '' : 'node with '}runtime ${runtime} (has ${others})`;
+    },
+  };
+}
+
+function variantConstraint(variants: readonly Variant[]): GroupConstraint {
+  const names = variants.map(nameOfVariant).join(' or ');
+  return {
+    kind: 'runtime',
+    term: `variant ${names}`,
+    check: (group) => {
+      const { architecture, runtimes } = group;
+      if (chooseVariant(variants, group)) return runtimes.includes(UNCLEAR) ? MAYBE : YES;
+      const hasRuntime = variants.some(({ runtime }) => runtimes.includes(runtime));
+      return architecture === UNCLEAR && hasRuntime ? MAYBE : NO;
+    },
+    reason: (groups, kind) => {
+      const architectures = [...new Set(groups.map(({ architecture }) => architecture))].sort();
+      const platforms = architectures.slice(0, 3).map((name) => {
+        const alike = groups.filter(({ architecture }) => architecture === name);
+        return `${name} with ${listOf(alike.flatMap(({ runtimes }) => runtimes))}`;
+      });
+      const lack = kind === 'node' ? 'nothing to run' : 'no node for';
+      return `has ${lack} variant ${names} (has ${platforms.join('; ')})`;
     },
   };
 }

@@ -138,7 +138,7 @@ function canHold(
     const labels: Readonly<Record<string, string>> = node.labels;
     return (
       fits(requirementOf(spec), node.free) &&
-      node.runtimes.includes(spec.runtime) &&
+      node.runtimes.some((runtime) => runtime === spec.runtime) &&
       (placement.architecture.length === 0 ||
         placement.architecture.includes(node.architecture === 'arm64' ? 'aarch64' : 'amd64')) &&
       Object.entries(placement.labels).every(([key, value]) => labels[key] === value) &&

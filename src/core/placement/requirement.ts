@@ -2,6 +2,7 @@
  * The input of placement: a requirement as the user has written it, the same as a demand for the
  * filter, and the candidates.
  */
+import { isEqual } from '../base/equal.ts';
 import { canonicalArchitecture } from '../capacity/architecture.ts';
 import type { Point } from '../capacity/geo.ts';
 import { fits, requirementOf } from '../capacity/vectors.ts';
@@ -9,6 +10,7 @@ import { type Feature, featuresFor } from '../model/features.ts';
 import type { RuntimeName, ServiceSpec } from '../model/service.ts';
 import { isSamePlace } from '../model/spec-change.ts';
 import type { ResourceVector, Summary } from '../model/summary.ts';
+import type { Variant } from '../model/variant-schema.ts';
 import { type GroupConstraint, groupConstraintsOf } from './constraints.ts';
 
 export interface Requirement {
@@ -50,7 +52,8 @@ export interface Candidate {
 /** A requirement that has been prepared for thousands of comparisons. */
 export interface Demand {
   readonly need: ResourceVector;
-  readonly runtime: RuntimeName;
+  /** The runtime, or the runtime and the architecture of each variant. */
+  readonly runtime: RuntimeName | readonly Variant[];
   /** Canonical names. Empty if any architecture will do. */
   readonly architectures: readonly string[];
   readonly labels: readonly (readonly [key: string, value: string])[];
@@ -82,7 +85,7 @@ export function demandOf(requirement: Requirement): Demand {
   const cluster = placement.cluster ?? null;
   const demand = {
     need: requirementOf(spec),
-    runtime: spec.runtime,
+    runtime: runtimeOf(spec),
     architectures: placement.architecture.map(canonicalArchitecture),
     labels: Object.entries(placement.labels),
     area: area && center && { center, radiusKm: area.radiusKm },
@@ -105,10 +108,16 @@ export function needsNoMore(after: ServiceSpec, before: ServiceSpec): boolean {
   const freed = hostPortsOf(before);
   return (
     isSamePlace(before, after) &&
-    before.runtime === after.runtime &&
+    isEqual(runtimeOf(before), runtimeOf(after)) &&
     fits(requirementOf(after), requirementOf(before)) &&
     hostPortsOf(after).every((port) => freed.includes(port))
   );
+}
+
+/** Without the programs, so that services with like variants share one ranking. */
+function runtimeOf(spec: ServiceSpec): Demand['runtime'] {
+  if (spec.runtime !== undefined) return spec.runtime;
+  return spec.variants.map(({ architecture, runtime }) => ({ architecture, runtime }));
 }
 
 function hostPortsOf({ ports }: ServiceSpec): readonly string[] {

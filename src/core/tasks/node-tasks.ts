@@ -6,7 +6,7 @@
 import { add, fits, largestOf, requirementOf, subtract, ZERO } from '../capacity/vectors.ts';
 import type { FileBlob } from '../model/artifact.ts';
 import { type Assignment, reportedReason } from '../model/messages.ts';
-import type { RuntimeName, ServiceSpec } from '../model/service.ts';
+import type { PlainSpec, RuntimeName } from '../model/service.ts';
 import type { ResourceVector } from '../model/summary.ts';
 import type { TaskOrders, TaskReport } from '../model/task-messages.ts';
 
@@ -323,6 +323,6 @@ export class NodeTasks {
   }
 }
 
-function withEnv(spec: ServiceSpec, env: Readonly<Record<string, string>> | undefined) {
+function withEnv(spec: PlainSpec, env: Readonly<Record<string, string>> | undefined) {
   return env === undefined ? spec : { ...spec, env: { ...spec.env, ...env } };
 }

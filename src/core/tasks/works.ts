@@ -1,6 +1,6 @@
 /** What runs execute. Runs with the same work share one record, also in snapshots and messages. */
 import { must } from '../base/assert.ts';
-import { readSpec, SPEC_FORMAT, writeSpec } from '../model/stored-spec.ts';
+import { readPlainSpec, SPEC_FORMAT, writeSpec } from '../model/stored-spec.ts';
 import type { TaskWork } from '../model/task-messages.ts';
 
 export interface WorkRecord extends TaskWork {
@@ -66,7 +66,7 @@ export class Works {
     this.#numbers.clear();
     this.#next = stored?.next ?? 1;
     for (const { number, program, rules, runs } of stored?.works ?? []) {
-      const work = { number, program: readSpec(program, stored?.format), rules, runs };
+      const work = { number, program: readPlainSpec(program, stored?.format), rules, runs };
       this.#works.set(number, work);
       this.#numbers.set(textOf(work), number);
     }

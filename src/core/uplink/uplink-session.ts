@@ -16,11 +16,11 @@
 import { withFeatures } from '../model/features.ts';
 import type { FormationReport } from '../model/formation.ts';
 import type {
-  Assignment,
   DesiredMessage,
   Hello,
   InstanceReport,
   Report,
+  SentAssignment,
 } from '../model/messages.ts';
 import { UPLINK_VERSION } from '../model/messages.ts';
 import type { ContentsReport } from '../model/node-contents.ts';
@@ -57,12 +57,12 @@ export interface ChildStatus {
 }
 
 /** One change of the child's desired state. */
-export interface DesiredUpdate {
+export interface DesiredUpdate<Assigned = SentAssignment> {
   readonly epoch: string;
   readonly version: number;
   /** Whether `set` is the whole desired state: all other assignments are removed. */
   readonly all: boolean;
-  readonly set: readonly Assignment[];
+  readonly set: readonly Assigned[];
   readonly unset: readonly string[];
   /** Those of `unset` that may have clients. */
   readonly withdrawn?: readonly string[] | undefined;
@@ -96,7 +96,7 @@ export class UplinkSession {
   #sentReadings: ChildReadings | undefined;
   #lastHeartbeatMs = 0;
   /** The assignments so far of a whole desired state that comes in several messages. */
-  #partialState: Assignment[] | null = null;
+  #partialState: SentAssignment[] | null = null;
   /** The version to which the next message must apply (C3). */
   #desiredVersion = 0;
   /** The interval of the heartbeats, which the parent sets. */

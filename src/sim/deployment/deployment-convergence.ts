@@ -240,7 +240,7 @@ function hasRoom({ init, host }: NodeMachine, spec: ServiceSpec): boolean {
     assignment.spec.ports.map(({ hostPort }) => hostPort),
   );
   return (
-    init.runtimes.includes(spec.runtime) &&
+    init.runtimes.some((runtime) => runtime === spec.runtime) &&
     Object.entries(labels).every(([key, value]) => init.labels[key] === value) &&
     (architecture.length === 0 || architecture.includes(init.architecture)) &&
     spec.ports.every(({ hostPort }) => hostPort === undefined || !usedPorts.includes(hostPort)) &&

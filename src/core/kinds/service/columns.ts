@@ -1,11 +1,12 @@
 import { DEFAULT_MEMORY_BYTES } from '../../model/service.ts';
+import { runtimesOf } from '../../model/variants.ts';
 import type { ServiceView } from '../../model/views.ts';
 import { formatLabels, type KindColumn } from '../kind.ts';
 
 export const serviceColumns: readonly KindColumn<ServiceView>[] = [
   { head: 'STATE', value: ({ phase }) => ({ state: phase }) },
   { head: 'READY', value: ({ running, wanted }) => `${running}/${wanted}` },
-  { head: 'RUNTIME', value: ({ spec }) => spec.runtime },
+  { head: 'RUNTIME', value: ({ spec }) => runtimesOf(spec) },
   { head: 'CPU', wide: true, value: ({ spec }) => ({ cpuMilli: spec.resources.cpu * 1000 }) },
   {
     head: 'MEMORY',

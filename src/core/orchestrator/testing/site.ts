@@ -5,11 +5,11 @@ import { withFeatures } from '../../model/features.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
 import { ALONE } from '../../model/leadership.ts';
 import type {
-  Assignment,
   DesiredMessage,
   Hello,
   InstanceReport,
   Report,
+  SentAssignment,
   UpMessage,
 } from '../../model/messages.ts';
 import type { PolicyQuestion } from '../../model/policy-module.ts';
@@ -36,7 +36,7 @@ export class TestOrchestrator {
   gossips = false;
   /** The configs and secrets that children have which say hello from now on. */
   contents: Hello['contents'];
-  readonly told = new Map<string, Map<string, Assignment>>();
+  readonly told = new Map<string, Map<string, SentAssignment>>();
   readonly versions = new Map<string, number>();
   readonly answers: RequestAnswer[] = [];
   readonly saidToParent: UpMessage[] = [];
@@ -108,7 +108,7 @@ export class TestOrchestrator {
 
   #desired(child: string, message: DesiredMessage): void {
     const has =
-      message.from === 0 ? new Map<string, Assignment>() : (this.told.get(child) ?? new Map());
+      message.from === 0 ? new Map<string, SentAssignment>() : (this.told.get(child) ?? new Map());
     for (const assignment of message.set) has.set(assignment.id, assignment);
     for (const id of message.unset) has.delete(id);
     this.told.set(child, has);
@@ -254,7 +254,7 @@ export class TestOrchestrator {
   }
 
   /** It is a cluster, and its parent assigns this. */
-  fromParent(...set: readonly Assignment[]): void {
+  fromParent(...set: readonly SentAssignment[]): void {
     this.step({ type: 'uplinkOpened', session: 'up' });
     const message: DesiredMessage = {
       type: 'desired',

@@ -59,6 +59,7 @@ function Present({ instance }: { readonly instance: InstanceView }) {
     ...Object.fromEntries(
       endpoints.map((endpoint) => [`Port ${endpoint.name}`, formatEndpoint(endpoint)]),
     ),
+    Variant: instance.variant,
     Restarts: instance.restarts,
     'Exit code': instance.exitCode,
     Replaces: replaces && <a href={href('instances', replaces)}>{replaces}</a>,

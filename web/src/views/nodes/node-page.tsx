@@ -55,6 +55,9 @@ function factsOf(node: ChildView) {
     'Disk reserved': summary && <Reserved of={[node]} resource="diskBytes" />,
     Architecture: architecture,
     Runtimes: runtimes?.join(', '),
+    Devices: summary?.devices
+      ?.map(({ kind, path, user }) => `${kind} ${path} (${user ?? 'free'})`)
+      .join(', '),
     Labels: labelsOf(node).join(', '),
     Position: position && `${position.latitude}, ${position.longitude}`,
     'Round trip': roundTripMs !== undefined && `${Math.round(roundTripMs)} ms`,

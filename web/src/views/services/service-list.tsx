@@ -1,4 +1,5 @@
 /** All services of an orchestrator. */
+import { runtimesOf } from '../../../../src/core/model/variants.ts';
 import type { ServiceView } from '../../../../src/core/model/views.ts';
 import { ApplyButton } from '../../actions/apply-button.tsx';
 import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';
@@ -23,7 +24,7 @@ const COLUMNS: readonly TableColumn<ServiceView>[] = [
     value: ({ running, wanted }) => running - wanted,
     cell: ({ running, wanted }) => `${running} of ${wanted}`,
   },
-  { title: 'Runtime', width: '6.5rem', isOptional: true, value: ({ spec }) => spec.runtime },
+  { title: 'Runtime', width: '6.5rem', isOptional: true, value: ({ spec }) => runtimesOf(spec) },
   { title: 'Version', width: '4.5rem', isOptional: true, value: (one) => one.generation },
   { ...ageColumn((one: ServiceView) => one.createdAtMs), isOptional: true },
   { title: 'Reason', width: '38%', isOptional: true, value: ({ reason }) => reason },

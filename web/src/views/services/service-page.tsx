@@ -1,4 +1,5 @@
 /** One service: its problems first, then its instances, users, versions and events. */
+import { runtimesOf } from '../../../../src/core/model/variants.ts';
 import './services.css';
 import { readableBytes, readableCpu } from '../../../../src/cli/output/amounts.ts';
 import { formatEndpoint, isOfService } from '../../../../src/cli/texts/services.ts';
@@ -110,7 +111,7 @@ function factsOf({
   return {
     Ready: `${running} of ${wanted}`,
     Version: generation,
-    Runtime: spec.runtime,
+    Runtime: runtimesOf(spec),
     Image: spec.runtime === 'container' && spec.image,
     'CPU of each': readableCpu(cpu * 1000),
     'Memory of each': memory !== undefined && readableBytes(memory),

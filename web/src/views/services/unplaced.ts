@@ -17,6 +17,7 @@ const ADVICE: Partial<Record<PlacementRefusalKind, string>> = {
   location: 'Add a node nearby, or change placement in the manifest.',
   area: 'Add a node in this area, or change placement in the manifest.',
   combination: 'Remove one of these conditions from the manifest.',
+  devices: 'Plug such a device into a node, or stop the instance that has it.',
   resources: 'Lower resources in the manifest, stop other instances, or add a larger node.',
 };
 

@@ -1,0 +1,41 @@
+/** The rules for new manifests. Specs that were stored before a rule existed stay readable. */
+import type * as z from 'zod/mini';
+import { checkAbilities } from './runtime-abilities.ts';
+import { findSharedFolder } from './secrets.ts';
+import type { PlainSpec } from './service.ts';
+import { explainMisspelt } from './templates.ts';
+import { checkModule } from './wasm.ts';
+
+/**
+ * The path of a text with a NUL character in `value`; null: there is none. The operating system
+ * ends each text at a NUL, so no program can receive one. New manifests with a NUL are refused.
+ * Specs that were stored before this check are still read, but their instances fail.
+ */
+export function pathOfNul(value: unknown): (string | number)[] | null {
+  if (typeof value === 'string') return value.includes('\0') ? [] : null;
+  if (typeof value !== 'object' || value === null) return null;
+  for (const [key, part] of Object.entries(value)) {
+    const path = pathOfNul(part);
+    if (path !== null) return [Array.isArray(value) ? Number(key) : key, ...path];
+  }
+  return null;
+}
+
+export function checkDeclaredSpec(context: z.core.ParsePayload<PlainSpec>): void {
+  const refuse = (path: (string | number)[], message: string) =>
+    context.issues.push({ code: 'custom', path, message, input: context.value });
+  context.issues.push(...checkAbilities(context.value), ...checkModule(context.value));
+  const path = pathOfNul(context.value);
+  if (path !== null) refuse(path, 'has a NUL character, which no program can be given');
+  const { env, files } = context.value;
+  for (const [place, text] of [
+    ...Object.entries(env).map(([name, value]) => [['env', name], value] as const),
+    ...files.map((file, at) => [['files', at, 'text'], file.text] as const),
+  ]) {
+    const problem = explainMisspelt(text);
+    if (problem !== null) refuse([...place], problem);
+  }
+  const shared = findSharedFolder(context.value);
+  if (shared !== null)
+    refuse(['secrets', shared, 'folder'], 'needs a folder with nothing else in it');
+}
