@@ -49,9 +49,8 @@ export const edgeio: Bench = {
       const nowS = () => (performance.now() - startMs) / 1000;
       const mark = async (what: string) => {
         await delay(PAUSE_MS);
-        const text = `t${timeline.moments.length + 1}`;
-        context.logProgress(`${text}: ${what}`);
-        timeline.moments.push({ x: nowS(), text: `${text} ${what}` });
+        timeline.moments.push({ x: nowS(), text: what });
+        context.logProgress(`t${timeline.moments.length}: ${what}`);
       };
       let isOver = false;
       const sample = async () => {
@@ -63,7 +62,7 @@ export const edgeio: Bench = {
         });
       const [{ joinsMs, leaveMs }] = await Promise.all([play(), sample()]);
       savePlots(timeline, context);
-      const comparison = 'edgeIO: two intervals of reports, for example of 15 s each';
+      const comparison = 'edgeIO: up to two report intervals';
       return [
         figure(
           { name: 'start of a node until the root counts it', unit: 'ms', comparison },
@@ -94,7 +93,7 @@ async function playMoments(site: Deployment, mark: (what: string) => Promise<voi
   const leaveMs = await change('notebook', -1, () => site.node('notebook').stop());
   await mark('+Optiplex');
   joinsMs.push(await add('optiplex'));
-  await mark('+notebook');
+  await mark('+notebook and detection');
   joinsMs.push(await change('notebook', 1, () => site.node('notebook').start()));
   await delay(PAUSE_MS);
   await runLoad(site, 'detection', { node: 'esprimo', cores: 1, mib: 64, forMs: 2_000 });

@@ -30,7 +30,7 @@ export interface LinePlot {
   /** Default: an entry for each series. */
   readonly legend?: readonly LegendEntry[];
   readonly marks?: readonly Mark[];
-  /** Vertical lines with a label. */
+  /** Vertical lines, called t1, t2 and so on. Their texts are below the plot. */
   readonly moments?: readonly Omit<Mark, 'y'>[];
   /** Draws a dot at each point. */
   readonly hasDots?: boolean;
@@ -104,7 +104,8 @@ export function linePlot(plot: LinePlot): string {
   const grid = x.ticks.map((tick) =>
     line(x.at(tick), MARGIN.top, x.at(tick), HEIGHT - MARGIN.bottom, { class: 'grid' }),
   );
-  const label = text((MARGIN.left + WIDTH - MARGIN.right) / 2, HEIGHT - 14, plot.x.label, {
+  const labelY = HEIGHT - (plot.moments ? 28 : 14);
+  const label = text((MARGIN.left + WIDTH - MARGIN.right) / 2, labelY, plot.x.label, {
     'text-anchor': 'middle',
   });
   return svgDocument(WIDTH, HEIGHT, plot.title, [
@@ -118,16 +119,23 @@ export function linePlot(plot: LinePlot): string {
         ...(isDashed ? { 'stroke-dasharray': DASHES } : {}),
       }),
     ),
-    ...(plot.moments ?? []).map((moment) => momentLine(x.at(moment.x), moment.text)),
+    ...(plot.moments ? momentLines(plot.moments, x) : []),
     ...lines,
     ...crosses,
   ]);
 }
 
-function momentLine(x: number, label: string): string {
-  const style = { class: 'level', 'stroke-dasharray': '2 3' };
-  const top = text(x, MARGIN.top - 5, label, { class: 'tiny', 'text-anchor': 'middle' });
-  return line(x, MARGIN.top, x, HEIGHT - MARGIN.bottom, style) + top;
+function momentLines(moments: NonNullable<LinePlot['moments']>, scale: Scale): string[] {
+  const centred = { class: 'small', 'text-anchor': 'middle' };
+  const lines = moments.flatMap(({ x }, index) => [
+    line(scale.at(x), MARGIN.top, scale.at(x), HEIGHT - MARGIN.bottom, {
+      class: 'level',
+      'stroke-dasharray': '2 3',
+    }),
+    text(scale.at(x), MARGIN.top - 5, `t${index + 1}`, centred),
+  ]);
+  const note = moments.map((moment, index) => `t${index + 1} ${moment.text}`).join(', ');
+  return [...lines, text(WIDTH / 2, HEIGHT - 7, note, centred)];
 }
 
 export function barPlot(plot: BarPlot): string {
