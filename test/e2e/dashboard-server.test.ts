@@ -6,15 +6,14 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ClientOptions, WebSocket } from 'ws';
 import type { ReadingsView } from '../../src/core/model/readings-view.ts';
 import { parseFrame } from '../../src/formats/debug-frames.ts';
+import { openProxySession } from '../rig/dashboard-proxy.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { rawRequest } from '../rig/raw-request.ts';
-import { RunningCli } from '../rig/running-cli.ts';
 
 const IN_GARCHING = '/v1/clusters/garching/api';
 
 let site: Deployment;
 let root: { readonly server: string; readonly token: string; readonly caPem: string };
-const proxies: RunningCli[] = [];
 
 beforeAll(async () => {
   site = await startDeployment({ clusters: { garching: 1 } });
@@ -25,24 +24,8 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  for (const proxy of proxies) proxy.child.kill();
   await site?.close();
 });
-
-/** Starts the proxy, and opens its link as the page does. */
-async function signIn(...flags: string[]) {
-  const cli = RunningCli.start(site, 'dashboard', ...flags);
-  proxies.push(cli);
-  const [, origin = '', code = ''] = await cli.shows(/(http:\S+)\/#code=(\S+)\n/);
-  const redeem = (sent: string) =>
-    fetch(`${origin}/session`, { method: 'POST', body: JSON.stringify({ code: sent }) });
-  const answer = await redeem(code);
-  const [cookie = '', ...attributes] = answer.headers.get('set-cookie')?.split('; ') ?? [];
-  const { key } = (await answer.json()) as { key: string };
-  const headers = { cookie, authorization: `Bearer ${key}` };
-  const call = (path: string, init: RequestInit = {}) => fetch(origin + path, { headers, ...init });
-  return { attributes, call, cli, code, cookie, headers, key, origin, redeem };
-}
 
 /** Runs `echo` over a WebSocket as a browser opens it. Rejects if the server refuses it. */
 async function echo(base: string, credential: string, options: ClientOptions): Promise<string> {
@@ -58,7 +41,8 @@ async function echo(base: string, credential: string, options: ClientOptions): P
 }
 
 test('DB2, DB6: a link works once, and a request needs the cookie and the key', async () => {
-  const { attributes, call, cli, code, cookie, headers, origin, redeem } = await signIn();
+  const { attributes, call, cli, code, cookie, headers, origin, redeem } =
+    await openProxySession(site);
   expect(attributes).toEqual(['HttpOnly', 'SameSite=Strict', 'Path=/']);
   expect((await redeem(code)).status).toBe(401);
   const [, next = ''] = await cli.shows(/#code=\S+\n\S+#code=(\S+)\n/);
@@ -80,7 +64,7 @@ test('DB2, DB6: a link works once, and a request needs the cookie and the key', 
 });
 
 test('the proxy passes on errors, streams and terminals, also for a cluster', async () => {
-  const { call, cookie, key, origin } = await signIn('--cluster', 'garching');
+  const { call, cookie, key, origin } = await openProxySession(site, '--cluster', 'garching');
   const missing = await call('/v1/services/web');
   expect(await missing.json()).toMatchObject({ error: { code: 'not_found' } });
   const { items } = (await (await call('/v1/instances')).json()) as { items: { id: string }[] };
