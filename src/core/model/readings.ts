@@ -16,7 +16,7 @@ const figures = {
   totalMemoryBytes: amount,
   /** The fullest disk of the nodes. For instances: of the nodes that run them. */
   diskPercent: upTo(100),
-  /** The load average of the same nodes for each core. Above 100, processes have to wait. */
+  /** The load average of the same nodes for each core. Above 100 %, processes have to wait. */
   loadPercent: upTo(LOAD_MAX_PERCENT),
 };
 const readingSchema = z.strictObject(figures);
