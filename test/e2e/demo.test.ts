@@ -154,6 +154,8 @@ test(
     await once(demo, 'close');
     start([join(CHECKOUT, 'dist/demo.js')]);
     await said('web-1 RUNNING');
+    const [link = ''] = /http:\S+#code=\S+/.exec(output) ?? [];
+    expect(await (await fetch(link)).text()).toContain('<title>');
     demo.kill('SIGKILL');
     await until('no process is left', async () => (await processesOf(place)).length === 0, 30_000);
     await expectNothingLeft();
