@@ -91,6 +91,8 @@ test('a cluster on Mosquitto deploys, replaces the instances of a killed node, a
     },
     15_000,
   );
+  const processes = site.instanceProcesses();
+  expect(processes).toHaveLength(2);
   await site.node(victim).start();
   const connected = (count: number) =>
     site.until(
@@ -104,11 +106,14 @@ test('a cluster on Mosquitto deploys, replaces the instances of a killed node, a
     restarts,
   ]);
   // The killed node restarted its instances. They were replaced, so they stop.
-  const processes = await site.until(
-    'nothing runs twice',
-    () => site.instanceProcesses().length === 2 && site.instanceProcesses(),
+  await site.until(
+    `${victim} has removed its instances`,
+    () =>
+      site.node(victim).log.filter(({ msg }) => msg === 'stopped and removed').length ===
+      placed.filter(({ node }) => node === `garching/${victim}`).length,
     15_000,
   );
+  expect(site.instanceProcesses()).toEqual(processes);
 
   await broker.kill();
   await connected(0);
