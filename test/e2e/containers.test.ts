@@ -10,6 +10,7 @@ import type { InstanceView } from '../../src/core/model/views.ts';
 import { readProfile } from '../../src/server/profile.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { type DockerRig, startDockerRig } from '../rig/docker.ts';
+import { longTest } from '../rig/series.ts';
 
 let engine: DockerRig;
 let site: Deployment;
@@ -155,7 +156,7 @@ spec:
   expect(kept.stdout.match(/^[\d:.T-]{23}Z hello edge at 8080$/gm)).toHaveLength(2);
 });
 
-test('a container has its secrets in a folder that it cannot change', async () => {
+longTest('a container has its secrets in a folder that it cannot change', async () => {
   await engine.makeBusyboxImage('tendril-test/reader:1');
   await applyFile(
     'reader.yaml',
@@ -182,29 +183,32 @@ spec:
   await site.remove('root', 'reader');
 });
 
-test('an image is found by its digest; one that is nowhere is named in the reason', async () => {
-  const id = await engine.makeBusyboxImage('tendril-test/digest:1');
-  const spec = (image: string) =>
-    `{runtime: container, image: "${image}", command: [sleep, "1000000"], resources: {memory: 16Mi}, stopGrace: 100ms}`;
-  const manifest = (image: string) =>
-    `apiVersion: tendril/v1\nkind: Service\nmetadata: {name: pinned}\nspec: ${spec(image)}\n`;
-  await applyFile('pinned.yaml', manifest(id));
-  await running('pinned');
-  const [container = ''] = await containers();
-  expect(await engine.docker('inspect', '--format', '{{.Image}}', container)).toBe(id);
-  await site.remove('root', 'pinned');
+longTest(
+  'an image is found by its digest; one that is nowhere is named in the reason',
+  async () => {
+    const id = await engine.makeBusyboxImage('tendril-test/digest:1');
+    const spec = (image: string) =>
+      `{runtime: container, image: "${image}", command: [sleep, "1000000"], resources: {memory: 16Mi}, stopGrace: 100ms}`;
+    const manifest = (image: string) =>
+      `apiVersion: tendril/v1\nkind: Service\nmetadata: {name: pinned}\nspec: ${spec(image)}\n`;
+    await applyFile('pinned.yaml', manifest(id));
+    await running('pinned');
+    const [container = ''] = await containers();
+    expect(await engine.docker('inspect', '--format', '{{.Image}}', container)).toBe(id);
+    await site.remove('root', 'pinned');
 
-  await writeFile(join(site.directory, 'nowhere.yaml'), manifest('127.0.0.1:1/no/such:image'));
-  expect((await site.cli('--context', 'root', 'apply', '-f', 'nowhere.yaml')).exitCode).toBe(0);
-  const failed = await site.until(
-    'it fails',
-    async () =>
-      (await site.api('root').instances('pinned')).find(({ state }) => state === 'FAILED'),
-    20_000,
-  );
-  expect(failed.reason).toContain('127.0.0.1:1/no/such:image');
-  await site.remove('root', 'pinned');
-});
+    await writeFile(join(site.directory, 'nowhere.yaml'), manifest('127.0.0.1:1/no/such:image'));
+    expect((await site.cli('--context', 'root', 'apply', '-f', 'nowhere.yaml')).exitCode).toBe(0);
+    const failed = await site.until(
+      'it fails',
+      async () =>
+        (await site.api('root').instances('pinned')).find(({ state }) => state === 'FAILED'),
+      20_000,
+    );
+    expect(failed.reason).toContain('127.0.0.1:1/no/such:image');
+    await site.remove('root', 'pinned');
+  },
+);
 
 /** Busybox has no client for Unix sockets, so this is the Perl of the machine. */
 const OBJECT_WRITER = `
@@ -214,7 +218,7 @@ print $server "PUT /objects/state/a HTTP/1.0\\r\\nContent-Length: 3\\r\\n\\r\\no
 print scalar <$server>;
 `;
 
-test('a container writes an object over its socket', async () => {
+longTest('a container writes an object over its socket', async () => {
   await engine.makeBusyboxImage('tendril-test/writer:1');
   const mounts = ['/usr', '/lib', '/lib64'].map((source) => ({
     ...{ source, target: source, readOnly: true },
@@ -317,7 +321,7 @@ test("edgeIO's listing 3.1 is taken as it is", async () => {
   }
 });
 
-test('a Docker Compose file is taken as it is', async () => {
+longTest('a Docker Compose file is taken as it is', async () => {
   await engine.makeBusyboxImage('tendril-test/composed:1');
   await writeFile(join(site.directory, '.env'), 'WHO=edge\n');
   await applyFile(

@@ -16,6 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { startDockerRig } from '../rig/docker.ts';
+import { longTest } from '../rig/series.ts';
 import { until } from '../rig/until.ts';
 
 const CHECKOUT = join(import.meta.dirname, '../..');
@@ -105,7 +106,7 @@ test(
   BOUND_MS,
 );
 
-test(
+longTest(
   '--example federated: each round makes a better model than any site alone',
   async () => {
     const [exitCode] = await once(npmStart('--example', 'federated', '--once'), 'close');
@@ -124,7 +125,7 @@ test(
   BOUND_MS,
 );
 
-test(
+longTest(
   'SIGTERM while the nodes start leaves nothing behind',
   async () => {
     // A node that is stopped during its search for Python has to end that search.
@@ -147,7 +148,7 @@ test(
   BOUND_MS,
 );
 
-test(
+longTest(
   'nor does a demo that is killed',
   async () => {
     npmStart('--help');

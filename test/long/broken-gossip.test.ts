@@ -1,6 +1,6 @@
 /** Members that each break one rule of gossip. The simulation has to find each. */
 import { expect, it } from 'vitest';
-import { firstFound, loadBroken, type SourceFault, seedsUpTo } from './broken-program.ts';
+import { firstFound, loadBroken, type SourceFault, seedsUpTo } from '../sim/broken-program.ts';
 
 interface BrokenGossip extends SourceFault {
   readonly rule: string;

@@ -3,7 +3,7 @@
  * (src/core/protocol/formation.ts). The monitor of the simulation has to find each.
  */
 import { expect, it } from 'vitest';
-import { firstFound, loadBroken, type SourceFault, seedsUpTo } from './broken-program.ts';
+import { firstFound, loadBroken, type SourceFault, seedsUpTo } from '../sim/broken-program.ts';
 
 interface BrokenFormation extends SourceFault {
   readonly caught: RegExp;

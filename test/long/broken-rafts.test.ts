@@ -5,8 +5,8 @@
 import { transform } from 'esbuild';
 import { expect, it } from 'vitest';
 import type { RaftRun, RunName } from '../../src/core/raft/testing/runs.ts';
-import { brokenSource, firstFound, loadBroken, seedsUpTo } from './broken-program.ts';
-import { BROKEN_RAFTS } from './broken-rafts.ts';
+import { brokenSource, firstFound, loadBroken, seedsUpTo } from '../sim/broken-program.ts';
+import { BROKEN_RAFTS } from '../sim/broken-rafts.ts';
 
 /** Most are found within half of these. */
 const SEEDS = 1_700;

@@ -3,7 +3,7 @@
  * to find each.
  */
 import { expect, it } from 'vitest';
-import { firstFound, loadBroken, type SourceFault, seedsUpTo } from './broken-program.ts';
+import { firstFound, loadBroken, type SourceFault, seedsUpTo } from '../sim/broken-program.ts';
 
 interface BrokenLog extends SourceFault {
   readonly rule: string;
@@ -53,7 +53,7 @@ const BROKEN_LOGS: Readonly<Record<string, BrokenLog>> = {
 };
 
 it.each(Object.entries(BROKEN_LOGS))('a log that %s is found', async (_, broken) => {
-  const { runFramed } = await loadBroken<typeof import('./framed-raft.ts')>(
+  const { runFramed } = await loadBroken<typeof import('../sim/framed-raft.ts')>(
     'test/sim/framed-raft.ts',
     broken,
   );

@@ -6,7 +6,7 @@
  */
 import { expect, it } from 'vitest';
 import type { LeadershipMode } from '../../src/core/model/replicas.ts';
-import { firstFound, loadBroken, type SourceFault } from './broken-program.ts';
+import { firstFound, loadBroken, type SourceFault } from '../sim/broken-program.ts';
 
 interface BrokenGroup extends SourceFault {
   readonly rule: string;
@@ -59,7 +59,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
 };
 
 it.each(Object.entries(BROKEN_GROUPS))('a group that %s is found', async (_, broken) => {
-  const { runFramedGroup } = await loadBroken<typeof import('./framed-group.ts')>(
+  const { runFramedGroup } = await loadBroken<typeof import('../sim/framed-group.ts')>(
     'test/sim/framed-group.ts',
     broken,
   );
