@@ -24,7 +24,8 @@ test('no type is escaped from', () => {
 });
 
 test('no test is left out, and none is alone', () => {
-  expect(where(/\.(skip|only|todo|skipIf|runIf)\(|\b(xit|xtest|fit|fdescribe)\(/)).toEqual([]);
+  const marked = /\.(skip|only|todo|skipIf|runIf)\(|(?<![.\w])(xit|xtest|fit|fdescribe)\(/;
+  expect(where(marked)).toEqual([]);
 });
 
 test('tests wait for what happens, not for time to pass', () => {
