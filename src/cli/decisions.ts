@@ -1,16 +1,11 @@
 /** Formats decision records: as a table, or one record with its candidates. */
-import type {
-  CandidateFacts,
-  ChainVerdict,
-  DecisionRecord,
-  PlacementFacts,
-} from '../core/model/decisions.ts';
+import type { CandidateFacts, ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
 import { readableBytes, readableCpu, readablePercent } from './output/amounts.ts';
 import { type CellContext, type Column, gridOf } from './output/columns.ts';
 import { type Field, formatFields } from './output/fields.ts';
 import { formatTable } from './output/table.ts';
 import { printable } from './shell.ts';
-import { CAUSES, othersOf, policyOf, whyOf } from './texts/decisions.ts';
+import { CAUSES, moduleScoreOf, othersOf, policyOf, whyOf } from './texts/decisions.ts';
 
 /** In UTC, to compare records of different machines. */
 function timeOf(ms: number): string {
@@ -66,17 +61,14 @@ const candidateColumns = ({ choice, seen }: DecisionRecord): readonly Column<Can
     head: 'CANDIDATE',
     cell: ({ name }) => (name === choice ? { text: name, tone: 'place' } : name),
   },
-  ...(seen?.module?.scores.length ? [moduleColumn(seen)] : []),
+  ...(seen?.module?.scores.length
+    ? [{ head: 'MODULE', cell: (one: CandidateFacts) => String(moduleScoreOf(seen, one)) }]
+    : []),
   { head: 'SCORE', cell: ({ score }) => score.toFixed(3) },
   { head: 'LOAD WITH IT', cell: ({ load }) => readablePercent(load) },
   { head: 'CPU FREE', cell: ({ cpuMilli }) => readableCpu(cpuMilli) },
   { head: 'MEMORY FREE', cell: ({ memoryBytes }) => readableBytes(memoryBytes) },
 ];
-
-function moduleColumn({ candidates, module }: PlacementFacts): Column<CandidateFacts> {
-  const scoreOf = (candidate: CandidateFacts) => module?.scores[candidates.indexOf(candidate)] ?? 0;
-  return { head: 'MODULE', cell: (candidate) => String(Number(scoreOf(candidate).toPrecision(6))) };
-}
 
 export function formatVerdict(
   { records, anchor, tip, problem }: ChainVerdict,

@@ -1,5 +1,6 @@
 /** Why a decision was made, in words. The command line and the dashboard share them. */
 import type {
+  CandidateFacts,
   DecisionCause,
   DecisionRecord,
   PlacementFacts,
@@ -31,6 +32,10 @@ const REJECTIONS: Readonly<Record<RejectionReason, string>> = {
 /** What has ranked the candidates. */
 export function policyOf(seen: PlacementFacts | null): string {
   return seen?.module?.effect === 'ranked' ? 'module' : (seen?.policy ?? '');
+}
+
+export function moduleScoreOf({ candidates, module }: PlacementFacts, one: CandidateFacts): number {
+  return Number((module?.scores[candidates.indexOf(one)] ?? 0).toPrecision(6));
 }
 
 export function whyOf(record: DecisionRecord, seen: PlacementFacts): string {

@@ -10,7 +10,7 @@ export interface Action {
 }
 
 /** A node of this orchestrator, a cluster, or a node of a cluster. */
-export interface MigrationTarget {
+export interface ChosenPlace {
   readonly kind: ChildKind;
   /** `n2` or `garching/n2`. */
   readonly name: string;
@@ -38,7 +38,7 @@ export function rollBack(service: string, to: number): Action {
 }
 
 /** `target` null: any other node. */
-export function migrate(instance: string, target: MigrationTarget | null): Action {
+export function migrate(instance: string, target: ChosenPlace | null): Action {
   return {
     command: ['migrate', instance, ...(target ? ['--to', `${target.kind}/${target.name}`] : [])],
     path: `/v1/instances/${encodeURIComponent(instance)}/migrate`,

@@ -4,6 +4,7 @@ import { logsPath } from '../../../src/core/model/log-options.ts';
 import { streamText } from '../api/client.ts';
 import { type RequestError, toRequestError } from '../api/error.ts';
 import { ErrorNotice } from '../components/states.tsx';
+import { connectionError } from '../state/live.ts';
 import { appendOutput, TAIL_CHARACTERS, TAIL_LINES } from './output-tail.ts';
 
 const DRAW_MS = 100;
@@ -28,13 +29,15 @@ export function Logs({ id, node, revision }: LogsProps) {
   const [{ text, error }, setOutput] = useState<ShownOutput>({ text: '', error: null });
   const path = logsPath(id, { follow: true, tail: TAIL_LINES, node });
   const isVisible = useIsVisible();
+  // An orchestrator that stops may end the stream as if the process had ended.
+  const isConnected = connectionError.value === null;
   useEffect(() => {
     // A browser opens only six connections to a host, for all its tabs.
-    if (!isVisible) return;
+    if (!isVisible || !isConnected) return;
     const stopped = new AbortController();
     void follow(path, stopped.signal, (change) => setOutput((last) => ({ ...last, ...change })));
     return () => stopped.abort();
-  }, [path, revision, isVisible]);
+  }, [path, revision, isVisible, isConnected]);
   const box = useRef<HTMLElement>(null);
   const isAtEnd = useRef(true);
   useLayoutEffect(() => {
@@ -48,7 +51,7 @@ export function Logs({ id, node, revision }: LogsProps) {
       <ErrorNotice error={error} />
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls it */}
       <section ref={box} class="logs" aria-label="Output" tabIndex={0} onScroll={onScroll}>
-        <pre>{text || <span class="muted">No output</span>}</pre>
+        <pre>{text || <span class="muted">No output yet</span>}</pre>
       </section>
     </>
   );

@@ -20,7 +20,7 @@ import { credential } from '../api/session.ts';
 import { poll } from '../api/use-answer.ts';
 import { clusterPath } from './router.ts';
 
-const KINDS = ['service', 'instance', 'child', 'event', 'task', 'queue', 'topology'] as const;
+const KINDS = ['service', 'instance', 'child', 'event', 'task', 'topology'] as const;
 type WatchedKind = (typeof KINDS)[number];
 type ViewsByName = Map<string, unknown>;
 

@@ -1,5 +1,5 @@
 /** The newest decision records, and the check of their hashes. */
-import { CAUSES } from '../../../../src/cli/texts/decisions.ts';
+import { CAUSES, policyOf } from '../../../../src/cli/texts/decisions.ts';
 import type { ChainVerdict, DecisionRecord } from '../../../../src/core/model/decisions.ts';
 import { DialogButton } from '../../actions/action-dialog.tsx';
 import { Command } from '../../actions/command.tsx';
@@ -23,7 +23,7 @@ const COLUMNS: readonly TableColumn<DecisionRecord>[] = [
   ),
   { title: 'Choice', value: ({ choice }) => choice },
   { title: 'Cause', width: '32%', isOptional: true, value: ({ cause }) => CAUSES[cause] },
-  { title: 'Policy', width: '7rem', isOptional: true, value: ({ seen }) => seen?.policy ?? '' },
+  { title: 'Policy', width: '7rem', isOptional: true, value: ({ seen }) => policyOf(seen) },
   { title: 'Decided by', isOptional: true, value: ({ leader }) => leader },
   ageColumn(({ atMs }) => atMs),
 ];

@@ -1,7 +1,11 @@
 /** One decision record: the candidates with the loads that the leader saw, and its choice. */
 import { readableBytes, readableCpu, readablePercent } from '../../../../src/cli/output/amounts.ts';
-import { CAUSES, othersOf, whyOf } from '../../../../src/cli/texts/decisions.ts';
-import type { CandidateFacts, DecisionRecord } from '../../../../src/core/model/decisions.ts';
+import { CAUSES, moduleScoreOf, othersOf, whyOf } from '../../../../src/cli/texts/decisions.ts';
+import type {
+  CandidateFacts,
+  DecisionRecord,
+  PlacementFacts,
+} from '../../../../src/core/model/decisions.ts';
 import { Command } from '../../actions/command.tsx';
 import { useAnswer } from '../../api/use-answer.ts';
 import { Age } from '../../components/age.tsx';
@@ -41,7 +45,7 @@ export function DecisionPage({ name }: { readonly name: string }) {
           <Table
             label="candidates"
             rows={seen.candidates}
-            columns={candidateColumns(choice)}
+            columns={candidateColumns(choice, seen)}
             keyOf={(candidate) => candidate.name}
           />
           <p class="muted">{othersOf(seen)}</p>
@@ -54,7 +58,15 @@ export function DecisionPage({ name }: { readonly name: string }) {
   );
 }
 
-function candidateColumns(choice: string): readonly TableColumn<CandidateFacts>[] {
+function candidateColumns(
+  choice: string,
+  seen: PlacementFacts,
+): readonly TableColumn<CandidateFacts>[] {
+  const ofModule = {
+    title: 'Module',
+    width: '5rem',
+    value: (one: CandidateFacts) => moduleScoreOf(seen, one),
+  };
   return [
     {
       title: 'Candidate',
@@ -62,6 +74,7 @@ function candidateColumns(choice: string): readonly TableColumn<CandidateFacts>[
       cell: ({ name }) =>
         name === choice ? <Badge health="good" label={`${name} (chosen)`} /> : name,
     },
+    ...(seen.module?.scores.length ? [ofModule] : []),
     {
       title: 'Score',
       width: '4.5rem',

@@ -64,7 +64,6 @@ function Present({ instance }: { readonly instance: InstanceView }) {
     'Exit code': instance.exitCode,
     Replaces: replaces && <a href={href('instances', replaces)}>{replaces}</a>,
     Successor: successorLink(id),
-    'In this state': <Age sinceMs={instance.sinceMs} />,
     Age: <Age sinceMs={instance.createdAtMs} />,
   };
   return (

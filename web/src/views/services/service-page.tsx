@@ -71,12 +71,15 @@ interface ServiceNoticesProps {
 function ServiceNotices({ service, instances }: ServiceNoticesProps) {
   const { name, owner, reason, failedUpdate } = service;
   const isExplained = instances.some((one) => isUnplaced(one) && one.reason === reason);
+  const { health } = serviceCondition(service);
+  // For example, it runs, but a published port cannot be opened.
+  const isAmiss = health === 'good' && service.wanted > 0;
   const above = clusterPath.value.slice(0, -1);
   const atParent = { clusters: above, view: 'instances', name: name.slice('parent:'.length) };
   return (
     <>
       {reason !== '' && !isExplained && (
-        <Notice health={serviceCondition(service).health} title={reason} />
+        <Notice health={isAmiss ? 'warning' : health} title={reason} />
       )}
       {failedUpdate && (
         <Notice health="bad" title={`Version ${failedUpdate.generation} has failed`}>

@@ -22,7 +22,7 @@ export function groupInstances<Key>(
   return [...groups.values()];
 }
 
-/** The cluster of the instance. Empty: a node of this orchestrator has it. null: it has no place. */
+/** Its cluster. Empty: a node of this orchestrator has it. null: it has no place. */
 export function siteOf({ child, node }: InstanceView): string | null {
   return child === node ? '' : child;
 }

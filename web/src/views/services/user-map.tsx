@@ -17,7 +17,9 @@ type Locate = (position: Position) => MapPoint;
 
 /** A cell can be 40 m wide. It is drawn at least this large, around the mark of its instance. */
 const CELL_MIN_PX = 64;
-const GROUP_PX = 30;
+const GROUP_PX = 18;
+/** Below the name of an instance at the same position. */
+const GROUP_LABEL_PX = 50;
 /** An arrow ends before the mark. */
 const ARROW_GAP_PX = 24;
 
@@ -50,8 +52,8 @@ export function UserMap({ users, instances }: UserMapProps) {
     <g class="user-overlay">
       {elsewhere.map((area) => cellShape(area, locate, 'cell elsewhere'))}
       {areas.map((area) => cellShape(area, locate, 'cell'))}
-      {users.groups.map((group) => groupShape(group, positions.get(group.instance), locate))}
       {arrows.map(({ key, from, to }) => arrowShape(key, locate(from), locate(to)))}
+      {users.groups.map((group) => groupShape(group, positions.get(group.instance), locate))}
     </g>
   );
   return (
@@ -91,7 +93,7 @@ function groupShape(
     <g class="group">
       {end && <line x1={x} y1={y} x2={end.x} y2={end.y} />}
       <circle cx={x} cy={y} r={GROUP_PX} />
-      <text x={x} y={y + GROUP_PX + 16}>
+      <text x={x} y={y + GROUP_LABEL_PX}>
         {users} {users === 1 ? 'user' : 'users'}, {Math.round(latencyMs)} ms
       </text>
     </g>

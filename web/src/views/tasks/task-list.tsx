@@ -4,19 +4,19 @@ import { startsOf } from '../../../../src/core/kinds/task/columns.ts';
 import type { TaskView } from '../../../../src/core/kinds/task/schema.ts';
 import { ApplyButton } from '../../actions/apply-button.tsx';
 import { Command } from '../../actions/command.tsx';
+import { useAnswer } from '../../api/use-answer.ts';
 import { Age } from '../../components/age.tsx';
 import { linkColumn, stateColumn } from '../../components/columns.tsx';
 import { Columns, Facts, Page, Section } from '../../components/page.tsx';
-import { Empty } from '../../components/states.tsx';
+import { Empty, Loading } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import type { Condition } from '../../state/health.ts';
 import { watched } from '../../state/live.ts';
 import { href } from '../../state/router.ts';
 import { Missing } from '../missing.tsx';
-import { RunTable, runCondition } from './run-table.tsx';
+import { RUNS_MS, RunTable, runCondition } from './run-table.tsx';
 
 export const tasks = watched<TaskView>('task');
-const queues = watched<QueueView>('queue');
 
 const TASK_COLUMNS: readonly TableColumn<TaskView>[] = [
   linkColumn(
@@ -39,13 +39,17 @@ function lastRunCondition({ lastRun }: TaskView): Condition {
 }
 
 export function TaskList() {
+  // A watch sends tasks and queues when they are applied, but not when their runs change.
+  const declared =
+    useAnswer<{ items: TaskView[] }>('/v1/tasks', RUNS_MS).value?.items ?? tasks.value;
+  const queues = useAnswer<{ items: QueueView[] }>('/v1/queues', RUNS_MS).value?.items;
   return (
     <Page title="Tasks" actions={<ApplyButton />}>
       <Columns>
         <Section title="Declared tasks">
           <Table
             label="tasks"
-            rows={tasks.value}
+            rows={declared}
             columns={TASK_COLUMNS}
             keyOf={({ name }) => name}
             empty={
@@ -58,10 +62,16 @@ export function TaskList() {
         <Section title="Queues">
           <Table
             label="queues"
-            rows={queues.value}
+            rows={queues ?? []}
             columns={QUEUE_COLUMNS}
             keyOf={({ name }) => name}
-            empty={<Empty title="No declared queues">Runs start in their order of arrival.</Empty>}
+            empty={
+              queues ? (
+                <Empty title="No declared queues">Runs start in their order of arrival.</Empty>
+              ) : (
+                <Loading />
+              )
+            }
           />
         </Section>
       </Columns>
