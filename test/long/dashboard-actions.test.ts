@@ -1,0 +1,258 @@
+/** Each action and view of the dashboard, and the commands that it shows, with the real CLI. */
+import type { Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { splitWords } from '../../src/cli/compose/split-words.ts';
+import { must } from '../../src/core/base/assert.ts';
+import { findAccessibilityProblems, goTo, PHONE, TestBrowser } from '../rig/browser.ts';
+import {
+  commandIn,
+  confirmAction,
+  openDialog,
+  pressButton,
+  previewManifest,
+  rowsWith,
+} from '../rig/browser-actions.ts';
+import { type Deployment, startDeployment } from '../rig/deployment.ts';
+
+let site: Deployment;
+let browser: TestBrowser;
+let page: Page;
+
+beforeAll(async () => {
+  const deployment = startDeployment({ clusters: { city: 2 } });
+  [site, browser] = await Promise.all([deployment, TestBrowser.start()]);
+  page = await browser.open(await site.target('root'));
+});
+afterAll(() => Promise.all([browser?.close(), site?.close()]));
+
+/** Runs a command that the page has shown, and returns its output. */
+async function runCommand(line: string, input = ''): Promise<string> {
+  const [program, ...words] = splitWords(line) as readonly string[];
+  expect(program).toBe('tendril');
+  const { exitCode, stderr, stdout } = await site.cliWithInput(
+    input,
+    '--context',
+    'root',
+    ...words,
+  );
+  expect(exitCode, `${line}: ${stderr}`).toBe(0);
+  return stdout;
+}
+
+async function expectAccessible(checked = page): Promise<void> {
+  expect(await findAccessibilityProblems(checked)).toEqual([]);
+}
+
+function manifest(kind: string, name: string, spec: object): string {
+  return `${JSON.stringify({ apiVersion: 'tendril/v1', kind, metadata: { name }, spec })}\n`;
+}
+
+async function apply(...manifests: string[]): Promise<void> {
+  const dialog = await openDialog(page, 'Apply a file');
+  await previewManifest(dialog, manifests.join('---\n'));
+  await pressButton(dialog, 'Apply');
+  await pressButton(dialog, 'Done');
+}
+
+const WEB = {
+  runtime: 'process',
+  command: ['sh', '-c', 'seq 3000; exec sleep 1000000'],
+  update: { provenAfter: '1s', strategy: 'canary' },
+};
+
+async function untilVersion(generation: number): Promise<void> {
+  await rowsWith(page, 'versions', new RegExp(`^${generation}present`)).waitFor();
+}
+
+test('explains files that it cannot apply', async () => {
+  await goTo(page, '#/services');
+  const dialog = await openDialog(page, 'Apply a file');
+  const refusals = {
+    [manifest('Service', 'a', { runtime: 'python', scriptFile: 'a.py' })]:
+      /spec.scriptFile a.py is a local file/,
+    'services:\n  a:\n    image: a\n    volumes: [./data:/data]': /line 4.*data is a local path/,
+    'kind: [': /line 1/,
+  };
+  for (const [text, refusal] of Object.entries(refusals)) {
+    await previewManifest(dialog, text);
+    await dialog.getByRole('alert').getByText(refusal).waitFor();
+  }
+  await expectAccessible();
+  await previewManifest(dialog, manifest('Service', 'a', { ...WEB, resources: { cpu: 64 } }));
+  await dialog.getByText('will be refused').waitFor();
+  expect(await dialog.getByRole('button', { name: 'Apply' }).isDisabled()).toBe(true);
+  await page.keyboard.press('Escape');
+  await dialog.waitFor({ state: 'detached' });
+});
+
+test('edits, promotes, rolls back and restarts a service inside a cluster', async () => {
+  await goTo(page, '#/@city/services');
+  await apply(manifest('Service', 'web', { ...WEB, replicas: 2, env: { COLOUR: 'red' } }));
+  await rowsWith(page, 'services', '2 of 2').getByRole('link').click();
+  await untilVersion(1);
+
+  let dialog = await openDialog(page, 'Edit');
+  const edited = (await dialog.getByLabel('Text').inputValue()).replace('red', 'blue');
+  await previewManifest(dialog, edited);
+  await dialog.getByText('replaces web-1, web-2').waitFor();
+  expect(await dialog.locator('ins, del').allTextContents()).toEqual([
+    '-    COLOUR: red\n',
+    '+    COLOUR: blue\n',
+  ]);
+  await expectAccessible();
+  await pressButton(dialog, 'Apply');
+  await dialog.getByRole('heading', { name: 'Results' }).waitFor();
+  expect(await runCommand(await commandIn(dialog), edited)).toBe('service/web unchanged\n');
+  await pressButton(dialog, 'Back');
+  await dialog.getByLabel('Text').waitFor();
+  expect(await runCommand(await commandIn(dialog), edited)).toBe('');
+  await pressButton(dialog, 'Close');
+
+  await rowsWith(page, 'sites', 'city', '1, 2').waitFor();
+  await rowsWith(page, 'versions', /^2updating1env/).waitFor();
+  dialog = await openDialog(page, 'Promote');
+  await expectAccessible();
+  expect(await confirmAction(dialog)).toBe('tendril --cluster city promote web');
+  await untilVersion(2);
+  await expectAccessible();
+
+  const scaleDown = await openDialog(page, 'Scale');
+  await scaleDown.getByLabel('Instances').fill('0');
+  expect(await runCommand(await confirmAction(scaleDown))).toContain('already scaled to 0');
+  const rollback = await confirmAction(await openDialog(page, 'Roll back'));
+  await rowsWith(page, 'versions', 'as version 1').waitFor();
+  expect(await runCommand(rollback)).toBe('service/web unchanged\n');
+  const restart = await confirmAction(await openDialog(page, 'Restart'));
+  await rowsWith(page, 'versions', 'restarted').waitFor();
+  expect(await runCommand(restart)).toBe('service/web restarts\n');
+});
+
+test('drains a node of a cluster, and takes it back', async () => {
+  await site.apply('city', 'cache');
+  const [instance] = await site.running('city', 'cache', 1);
+  const node = must(instance, 'an instance').node;
+  await goTo(page, `#/@city/nodes/${node}`);
+  const drain = await confirmAction(await openDialog(page, 'Drain'));
+  await page.getByText('No instances').waitFor();
+  expect(await runCommand(drain)).toBe(`node/${node} draining\n`);
+  const uncordon = await confirmAction(await openDialog(page, 'Uncordon'));
+  await page.locator('.page-head').getByText('ready').waitFor();
+  expect(await runCommand(uncordon)).toBe(`node/${node} uncordoned\n`);
+});
+
+test('migrates an instance from the root, and shows its end and the decision', async () => {
+  await site.apply('root', 'db', { command: WEB.command });
+  const [first] = await site.running('root', 'db', 1);
+  const from = must(first, 'an instance').node;
+  const to = from === 'city/city-1' ? 'city/city-2' : 'city/city-1';
+  await goTo(page, '#/instances/db-1');
+  const logs = page.getByRole('region', { name: 'Output' });
+  await logs.getByText('3000').waitFor();
+  expect(await logs.textContent()).toMatch(/^2001\n/);
+  await expectAccessible();
+  let dialog = await openDialog(page, 'Migrate');
+  await dialog.getByLabel('Node or cluster').fill(to);
+  await confirmAction(dialog);
+  await page.locator('.page-head').getByText('ended').waitFor();
+  expect(await runCommand(await commandIn(page))).toContain('\n3000\n');
+  await page.locator('.facts').getByRole('link', { name: 'db-2' }).click();
+  await page.locator('.facts').getByRole('link', { name: to }).waitFor();
+
+  dialog = await openDialog(page, 'Migrate');
+  await dialog.getByLabel('Node or cluster').fill(from);
+  await runCommand(await commandIn(dialog));
+  await goTo(page, '#/services/db');
+  await rowsWith(page, 'instances', 'db-3', 'running', from).waitFor();
+
+  await goTo(page, '#/@city/decisions');
+  await expectAccessible();
+  await rowsWith(page, 'decisions', /^1: web-1/)
+    .getByRole('link')
+    .click();
+  await rowsWith(page, 'candidates', '(chosen)', /\d+%/).waitFor();
+  expect(await rowsWith(page, 'candidates').count()).toBe(2);
+  await expectAccessible();
+  expect(await runCommand(await commandIn(page))).toContain('web-1, of service web');
+  await page.goBack();
+  dialog = await openDialog(page, 'Verify');
+  await dialog.getByText(/^Verified/).waitFor();
+  expect(await runCommand(await commandIn(dialog))).toMatch(/^verified/);
+});
+
+test('opens a terminal through the root, but a viewer changes nothing', async () => {
+  const [instance] = await site.running('city', 'parent:db-3', 1);
+  const address = `#/@city/instances/${instance?.id}`;
+  await goTo(page, address);
+  let dialog = await openDialog(page, 'Terminal');
+  await dialog.getByText('Connected').waitFor();
+  await page.keyboard.type('echo answer-$((6 * 7))\n');
+  await dialog.getByText('answer-42').waitFor();
+  await expectAccessible();
+  await page.keyboard.press('Escape');
+  await page.keyboard.press('Shift+Tab');
+  expect(await dialog.locator('.terminal-frame :focus').count()).toBe(0);
+  expect(await runCommand(await commandIn(dialog), 'exit 0\n')).toContain('exit 0');
+  await pressButton(dialog, 'Close');
+
+  const target = { ...(await site.target('root')), token: await site.token('root', 'viewer') };
+  const viewer = await browser.open(target, { viewport: PHONE, colorScheme: 'dark' });
+  await goTo(viewer, address);
+  dialog = await openDialog(viewer, 'Terminal');
+  await dialog.getByText('Use a token with the role admin').waitFor();
+  await goTo(viewer, '#/services/db');
+  dialog = await openDialog(viewer, 'Restart');
+  await pressButton(dialog, 'Restart');
+  await dialog.getByRole('alert').getByText('Use a token with the role admin').waitFor();
+  await expectAccessible(viewer);
+  await pressButton(dialog, 'Close');
+  await expectAccessible(viewer);
+  await viewer.close();
+});
+
+test('shows queues, runs and their output, and cancels a run', async () => {
+  await goTo(page, '#/tasks');
+  const task = { runtime: 'process', queue: 'night', parallel: 2 };
+  await apply(
+    manifest('Queue', 'night', { order: 'priority' }),
+    manifest('Task', 'report', { ...task, command: ['sh', '-c', 'echo first; echo "<i>last"'] }),
+    manifest('Task', 'train', { ...task, command: ['true'], select: 'gpu=none' }),
+  );
+  await site.api('root').runs.submit([
+    { id: 'report-a', name: 'report' },
+    { id: 'train-a', name: 'train' },
+  ]);
+  await rowsWith(page, 'queues', 'nightpriority2').waitFor();
+  await rowsWith(page, 'runs', 'report-a', 'succeeded', '<i>last').waitFor();
+  await expectAccessible();
+  await rowsWith(page, 'tasks', 'report').getByRole('link').click();
+  await page.getByRole('heading', { name: 'report' }).waitFor();
+  await rowsWith(page, 'runs').getByRole('link').click();
+  await page.getByRole('button', { name: 'Part 1' }).click();
+  await page.getByRole('region', { name: 'Output' }).getByText('first').waitFor();
+  await expectAccessible();
+  expect(await runCommand(await commandIn(page))).toBe('first\n<i>last\n');
+
+  await goTo(page, '#/runs/train-a');
+  await page.locator('.notice').getByText('no node is connected that has gpu=none').waitFor();
+  const cancel = await confirmAction(await openDialog(page, 'Cancel run'));
+  await page.locator('.page-head').getByText('cancelled').waitFor();
+  expect(await runCommand(cancel)).toBe('train-a has ended already\n');
+});
+
+test('shows the pool, and the steps in which a topology forms a cluster', async () => {
+  await Promise.all(['pi1', 'pi2'].map((name) => site.addNode(name, 'root', [], 'free')));
+  await goTo(page, '#/micro-clouds');
+  await rowsWith(page, 'free nodes', 'pi1').waitFor();
+  await apply(
+    manifest('Topology', 'milan', { regions: { north: { m1: { nodes: { pi1: {} } } } } }),
+  );
+  await rowsWith(page, 'free nodes', 'pi1').waitFor({ state: 'detached' });
+  await expectAccessible();
+  await rowsWith(page, 'topologies').getByRole('link').click();
+  await rowsWith(page, 'nodes', 'north/m1', 'ready', 'pi1', 'voter').waitFor();
+  await page.locator('summary').getByText('created').waitFor();
+  const [operation] = await site.api('root').operations();
+  const steps = await page.getByRole('list', { name: 'Steps' }).textContent();
+  expect(steps).toContain(must(operation?.steps.at(-1), 'a step').message);
+  await expectAccessible();
+});
