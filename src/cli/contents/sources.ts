@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { limits } from '../../core/base/limits.ts';
 import { type BlobReference, type FolderFile, writeFolder } from '../../core/model/artifact.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { readableBytes } from '../output/amounts.ts';
 
 /** A blob, and its bytes or the file with them. */
 export interface BlobOrigin {
@@ -36,6 +37,9 @@ export function folderOrigin(files: readonly FolderFile[]): BlobOrigin {
 }
 
 async function fileOrigin(path: string): Promise<BlobOrigin> {
+  // Reading such a file would take many minutes.
+  if ((await stat(path)).size > limits.blobBytes)
+    throw new CodedError('too_large', `${path} has more than ${readableBytes(limits.blobBytes)}`);
   const { bytes, sha256 } = await hashOf(path);
   return { blob: { sha256, bytes, folder: false }, bytes: path };
 }
