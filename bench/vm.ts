@@ -79,7 +79,10 @@ async function compare(
 }
 
 async function timeBareStart([program = '', ...words]: readonly string[], cwd: string) {
-  const args = words.map((word) => word.replace(/\/proc\/self\/fd\/\d+/, '/dev/null'));
+  // Only the runtime provides the environment of the guest, and the files for events.
+  const args = words.map((word) =>
+    word.replace(/\/proc\/self\/fd\/\d+/, '/dev/null').replace(/^pipe,(id=\w+),.*/, 'null,$1'),
+  );
   const startMs = performance.now();
   const qemu = spawn(program, args, { cwd, stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(qemu, 'exit');

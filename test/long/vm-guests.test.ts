@@ -9,7 +9,7 @@ import { withQmp } from '../../src/adapters/native/vm/qmp.ts';
 import type { GuestArchitecture } from '../../src/adapters/native/vm/vm-runtime.ts';
 import { RuntimeNode, until } from '../conformance/runtime-node.ts';
 import { GuestFiles, vmFixture } from '../conformance/vm-fixture.ts';
-import { armUnikernel, countingDisk, exit, powerOff, print } from '../rig/unikernels.ts';
+import { armUnikernel, countingDisk, crash, exit, powerOff, print } from '../rig/unikernels.ts';
 
 let files: GuestFiles;
 let node: RuntimeNode;
@@ -84,17 +84,27 @@ test.each([
 test('VM3: another format that names a file is a raw disk, which does not boot', async () => {
   const secret = files.pathOf(files.add(countingDisk()));
   const disk = qemuImg('create', '-f', 'qed', '-b', secret, '-F', 'raw', 'image');
-  await runToEnd({ runtime: 'vm', disk });
+  expect(await runToEnd({ runtime: 'vm', disk })).toMatchObject({ exitCode: 1 });
   expect(await node.lines('guest-1')).toEqual([]);
 });
 
-test('a panic is a failure with its message, and does not count for the next run', async () => {
+test('a panic and a crash are failures, and do not count for the next run', async () => {
   const { initrd: _, ...withoutRoot } = files.linux('');
   expect(await runToEnd(withoutRoot)).toEqual({
     exitCode: 1,
     reason: expect.stringMatching(/^kernel panic: VFS: Unable to mount root fs/),
   });
+  expect(await runToEnd(files.unikernel(crash))).toEqual({
+    exitCode: 1,
+    reason: 'the guest has crashed, has rebooted, or cannot boot',
+  });
   expect(await runToEnd(files.unikernel(powerOff))).toMatchObject({ exitCode: 0 });
+});
+
+test('Linux with too little memory is refused', async () => {
+  await expect(node.start('guest-1', { ...files.linux(''), resources: {} })).rejects.toThrow(
+    /spec.resources.memory: this kernel needs more than \d+Mi/,
+  );
 });
 
 test('a file that is no kernel is refused, or fails with the message of QEMU', async () => {

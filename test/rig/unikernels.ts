@@ -45,6 +45,9 @@ export const awaitPowerButton: Instructions = hex('f4 66 ba 0006 66 ed f6 c4 01 
 /** out 0x604, 0x2000. The machine stops a moment later. */
 export const powerOff: Instructions = hex('66 ba 0406 66 b8 0020 66 ef');
 
+/** Loads an empty table of handlers, and executes an invalid instruction. That resets a PC. */
+export const crash: Instructions = hex('6a 00 6a 00 0f 01 1c 24 0f 0b');
+
 /** Writes the code to the port of `isa-debug-exit`. */
 export function exit(code: number): Instructions {
   return Buffer.from([0xb0, code, 0xe6, 0xf4]); // mov al, code; out 0xf4, al

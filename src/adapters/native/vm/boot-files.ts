@@ -28,6 +28,16 @@ const QCOW2 = { version: 4, backingFile: 8, size: 24, incompatibleFeatures: 72 }
 const QCOW2_MAGIC = 'QFI\xfb';
 const EXTERNAL_DATA_FILE = 4n;
 
+/** Offsets in the header (Documentation/arch/x86/boot.rst of Linux). */
+const LINUX = { magic: 0x202, version: 0x206, address: 0x258, size: 0x260 } as const;
+const LINUX_VERSION_WITH_SIZE = 0x20a;
+
+export interface KernelImage {
+  readonly isLinux: boolean;
+  /** With less memory it cannot unpack itself, and prints nothing. 0: unknown. */
+  readonly neededBytes: number;
+}
+
 export interface DiskImage {
   readonly format: DiskFormat;
   /** As the guest sees it. */
@@ -41,14 +51,20 @@ export interface DiskImage {
 export async function inspectKernel(
   path: string,
   architecture: GuestArchitecture,
-): Promise<{ readonly isLinux: boolean }> {
+): Promise<KernelImage> {
   const { header } = await readHeader(path);
   // For arm64, QEMU also loads compressed kernels and plain machine code.
-  if (architecture === 'aarch64')
-    return { isLinux: hasText(header, 0x38, 'ARM\x64') || hasText(header, 0, GZIP_MAGIC) };
-  const isLinux = hasText(header, 0x202, 'HdrS');
-  if (isLinux || hasText(header, 0, '\x7fELF') || header.includes(MULTIBOOT_MAGIC))
-    return { isLinux };
+  if (architecture === 'aarch64') {
+    const isLinux = hasText(header, 0x38, 'ARM\x64') || hasText(header, 0, GZIP_MAGIC);
+    return { isLinux, neededBytes: 0 };
+  }
+  if (hasText(header, LINUX.magic, 'HdrS')) {
+    const hasSize = header.readUInt16LE(LINUX.version) >= LINUX_VERSION_WITH_SIZE;
+    const end = header.readUInt32LE(LINUX.address) + header.readUInt32LE(LINUX.size);
+    return { isLinux: true, neededBytes: hasSize ? end : 0 };
+  }
+  if (hasText(header, 0, '\x7fELF') || header.includes(MULTIBOOT_MAGIC))
+    return { isLinux: false, neededBytes: 0 };
   throw new CodedError(
     'invalid_manifest',
     'spec.kernel: the file is no kernel for x86-64; expected Linux, ELF or Multiboot',

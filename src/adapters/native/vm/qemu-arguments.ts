@@ -8,6 +8,7 @@
  */
 import type { PortSpec } from '../../../core/model/service.ts';
 import type { BootFile } from '../../../core/model/vm.ts';
+import { EVENTS_FILES } from './vm-exit.ts';
 import type { GuestArchitecture } from './vm-runtime.ts';
 
 /** In the working folder of the instance. */
@@ -97,6 +98,7 @@ export function qemuArguments(machine: VirtualMachine): string[] {
     ]),
     // Without -S, QEMU would continue the guest as soon as it has arrived (ADR 0038).
     ...(machine.awaitsGuest ? ['-incoming', 'defer', '-S'] : []),
+    ...['-chardev', `pipe,id=events,path=../${EVENTS_FILES}`, '-mon', 'events,mode=control'],
     ...['-fw_cfg', `name=opt/tendril/env,file=/proc/self/fd/${ENVIRONMENT_FD}`],
     ...['-netdev', ['user,id=network', ...ports.map(forwardingOf)].join(',')],
     ...devices.flatMap((device) => ['-device', device]),

@@ -5,8 +5,7 @@
  *       secrets, so it is neither on a disk nor on a command line.
  */
 
-import { existsSync, statSync } from 'node:fs';
-import { chmod } from 'node:fs/promises';
+import { chmodSync, existsSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { sleep } from '../../../async/sleep.ts';
 import { assert, must } from '../../../core/base/assert.ts';
@@ -34,7 +33,7 @@ import {
   type VirtualMachine,
 } from './qemu-arguments.ts';
 import { withQmp } from './qmp.ts';
-import { ERRORS_FILE, LOG_FILE, LOG_START_FILE } from './vm-exit.ts';
+import { ERRORS_FILE, EVENTS_FILES, LOG_FILE, LOG_START_FILE } from './vm-exit.ts';
 import { findQemu, type GuestArchitecture } from './vm-runtime.ts';
 
 /** What QEMU needs besides the memory of the guest, with room for emulation and its disk cache. */
@@ -46,9 +45,14 @@ const ARM_FIRMWARE = '/usr/share/qemu-efi-aarch64/QEMU_EFI.fd';
 /** A guest that is still booting misses the power button. */
 const PRESS_EACH_MS = 1_000;
 
+/** Has the command without which a monitor sends no events. */
+const COMMAND_FD = ENVIRONMENT_FD + 1;
+
 /** A here-document is a pipe (VM4). The shell replaces itself with QEMU. */
-const START_QEMU = `exec 2>../${ERRORS_FILE} ${ENVIRONMENT_FD}<<END
+const START_QEMU = `exec 2>../${ERRORS_FILE} ${ENVIRONMENT_FD}<<END ${COMMAND_FD}<<END
 $TENDRIL_GUEST_ENV
+END
+{"execute": "qmp_capabilities"}
 END
 unset TENDRIL_GUEST_ENV; exec "$@"`;
 
@@ -83,7 +87,7 @@ export class QemuLauncher {
         hostPort: must(request.hostPorts[port.name], `host port ${port.name}`),
       })),
     };
-    await prepareExit(runAs);
+    prepareExit(runAs);
     const devices = deviceArguments(request.devices?.list ?? []);
     return {
       executable: '/bin/sh',
@@ -149,18 +153,27 @@ async function prepareBoot(
   if (image !== null) await provideOverlay(image, runAs);
   const files = { firmware, disk: image?.format ?? null };
   if (kernel === undefined) return { ...files, kernel: null };
-  const { isLinux } = await inspectKernel(kernel, architecture);
+  const { isLinux, neededBytes } = await inspectKernel(kernel, architecture);
+  if ((spec.resources.memory ?? DEFAULT_MEMORY_BYTES) < neededBytes)
+    throw new CodedError(
+      'invalid_manifest',
+      `spec.resources.memory: this kernel needs more than ${Math.floor(neededBytes / 2 ** 20)}Mi`,
+    );
   const { commandLine = '' } = spec;
   return { ...files, kernel: { isLinux, hasInitrd: initrd !== undefined, commandLine } };
 }
 
 /** Creates the files that vm-exit.ts reads. */
-async function prepareExit(runAs: RunAs): Promise<void> {
+function prepareExit(runAs: RunAs): void {
   const { folders, hostPath, user } = runAs;
   const log = statSync(hostPath(join(folders.own, LOG_FILE)), { throwIfNoEntry: false });
   writeScript(LOG_START_FILE, String(log?.size ?? 0), runAs);
-  const errors = writeScript(ERRORS_FILE, '', runAs);
-  if (user !== null) await chmod(hostPath(errors), 0o620);
+  for (const name of [ERRORS_FILE, `${EVENTS_FILES}.out`])
+    chmodSync(hostPath(writeScript(name, '', runAs)), user === null ? 0o600 : 0o660);
+  // QEMU opens the pipe for writing, too. So its input never ends.
+  const commands = hostPath(join(folders.own, `${EVENTS_FILES}.in`));
+  rmSync(commands, { force: true });
+  symlinkSync(`/proc/self/fd/${COMMAND_FD}`, commands);
 }
 
 /** A script for a POSIX shell. `PORT` is the port in the guest. */

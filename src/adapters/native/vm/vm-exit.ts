@@ -1,7 +1,7 @@
 /**
  * Turns the exit code of QEMU into that of its guest.
  *
- *   0       the guest has powered off, has rebooted, or has panicked
+ *   0       the guest has powered off, has rebooted, or has crashed. The last event says which.
  *   2n + 1  the guest has written n to `isa-debug-exit`
  *   1       also: QEMU has failed. Only then it has written an error.
  */
@@ -12,6 +12,11 @@ import type { InstanceFolders } from '../launcher.ts';
 
 /** The standard error of QEMU. */
 export const ERRORS_FILE = 'qemu-errors';
+/**
+ * A monitor of QEMU reads commands from this name with `.in`, and writes its events to this name
+ * with `.out`. So they are kept also while tendril does not run.
+ */
+export const EVENTS_FILES = 'qemu-events';
 /** Contains the size that the log had when the present run began. */
 export const LOG_START_FILE = 'log-start';
 export const LOG_FILE = 'output.log';
@@ -24,11 +29,8 @@ const EXIT_CODE_MAX = 127;
 export function guestExit(exit: RuntimeExit, { own }: InstanceFolders): RuntimeExit {
   const { exitCode } = exit;
   if (exitCode === 0) {
-    const start = Number(readTail(join(own, LOG_START_FILE)));
-    const panic = /Kernel panic - not syncing: ([ -~]{1,120})/.exec(
-      readTail(join(own, LOG_FILE), start),
-    );
-    return panic ? { exitCode: 1, reason: `kernel panic: ${panic[1]}` } : exit;
+    const reason = findCrash(own);
+    return reason === null ? exit : { exitCode: 1, reason };
   }
   if (exitCode === null || exitCode % 2 === 0 || exitCode > EXIT_CODE_MAX) return exit;
   const error = readTail(join(own, ERRORS_FILE))
@@ -38,6 +40,17 @@ export function guestExit(exit: RuntimeExit, { own }: InstanceFolders): RuntimeE
     return { exitCode, reason: error.replace(/[^ -~]/g, '').slice(0, 200) };
   const code = (exitCode - 1) / 2;
   return { exitCode: code, reason: `exited with code ${code}` };
+}
+
+/** Null if the guest has powered off. */
+function findCrash(own: string): string | null {
+  const events = readTail(join(own, `${EVENTS_FILES}.out`));
+  const cause = /"reason": "guest-(reset|panic)"/.exec(events)?.[1];
+  if (cause === undefined) return null;
+  const output = readTail(join(own, LOG_FILE), Number(readTail(join(own, LOG_START_FILE))));
+  const message = /Kernel panic - not syncing: ([ -~]{1,120})/.exec(output)?.[1];
+  if (message !== undefined) return `kernel panic: ${message}`;
+  return cause === 'panic' ? 'kernel panic' : 'the guest has crashed, has rebooted, or cannot boot';
 }
 
 /** The end of a file, but nothing before `start`. Empty if the file cannot be read. */
