@@ -286,6 +286,7 @@ export function runtimeConformance(
       await until(
         'the flood is over',
         async () => (await node.lines('flood-1', { tailLines: 1 }))[0] === 'end',
+        90_000, // an emulated guest writes about 2 MB a second
       );
       const slackBytes = 64 * 1024;
       await until('the log has shrunk', async () => {
