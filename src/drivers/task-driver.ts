@@ -35,6 +35,7 @@ import { type ObjectSocketSupport, ObjectSockets } from './object-sockets.ts';
 import { OutputReader } from './output-reader.ts';
 import { Retries } from './retries.ts';
 import { SecretOpener, type SecretOpenerComponents } from './secret-opener.ts';
+import { TaskReporter } from './task-reporter.ts';
 import { WakeTimer } from './wake-timer.ts';
 
 /** What the agent of the node offers. */
@@ -103,6 +104,7 @@ export class TaskDriver {
       this.#perform(effect);
   });
   readonly #timer: WakeTimer;
+  readonly #reporter: TaskReporter;
   #isClosed = false;
 
   constructor(components: TaskDriverComponents) {
@@ -115,6 +117,7 @@ export class TaskDriver {
       host.devices.variablesOf(task),
     );
     this.#objects = new ObjectSockets(components.objects, host.artifacts);
+    this.#reporter = new TaskReporter({ clock, core: this.#core, host });
     this.#retries = new Retries({ clock, logger });
     this.#output = new OutputReader(clock, (id) => {
       const task = this.#known.get(id);
@@ -202,6 +205,7 @@ export class TaskDriver {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer.cancel();
+    this.#reporter.cancel();
     this.#retries.close();
     this.#objects.close();
     await closeAll([...this.#runtimes.values()].map((runtime) => () => runtime.close()));
@@ -213,8 +217,8 @@ export class TaskDriver {
 
   #take(input: NodeTaskInput): void {
     if (this.#isClosed || !this.#inputs.take(input)) return;
-    this.#components.host.changed(this.#core.room, this.#core.reports);
     this.#timer.set();
+    this.#reporter.changed(this.#active.size > 0);
   }
 
   /** Notes store wall-clock time, because the monotonic clock restarts with the process. */

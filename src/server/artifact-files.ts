@@ -23,6 +23,7 @@ export function childBlobPath({ bytes, sha256 }: BlobReference, from: number): s
 export class ArtifactFiles implements ArtifactPlacer {
   readonly cache: BlobCache;
   readonly #store: FileBlobStore;
+  readonly #placing = new Map<string, Promise<string>>();
 
   /** `directory`: that of the machine. */
   constructor(components: Omit<BlobCacheComponents, 'store'>, directory: string) {
@@ -32,7 +33,7 @@ export class ArtifactFiles implements ArtifactPlacer {
 
   async place(blobs: readonly InstanceBlob[]): Promise<readonly PlacedArtifact[]> {
     const placed: PlacedArtifact[] = [];
-    for (const blob of blobs) placed.push({ path: blob.path, source: await this.#place(blob) });
+    for (const blob of blobs) placed.push({ path: blob.path, source: await this.#placeOnce(blob) });
     return placed;
   }
 
@@ -58,6 +59,15 @@ export class ArtifactFiles implements ArtifactPlacer {
 
   fetch(blob: BlobReference): Promise<AsyncIterable<Uint8Array>> {
     return this.cache.read(blob, 0);
+  }
+
+  /** Tasks arrive in batches, with the same artifacts. */
+  #placeOnce(blob: InstanceBlob): Promise<string> {
+    const key = `${blob.name}/${blob.sha256}/${blob.folder}`;
+    const placing =
+      this.#placing.get(key) ?? this.#place(blob).finally(() => this.#placing.delete(key));
+    this.#placing.set(key, placing);
+    return placing;
   }
 
   async #place(blob: InstanceBlob): Promise<string> {

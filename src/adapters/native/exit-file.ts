@@ -2,7 +2,7 @@
  * The file with the exit code of a program that ends, `<folder>/exit`. The shell around the program
  * writes it (exec-chain.ts), so it is there although tendril did not run at that time.
  */
-import { chmodSync, chownSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import type { RuntimeExit } from '../../ports/runtime.ts';
@@ -11,7 +11,7 @@ import { fileFailure } from './io-errors.ts';
 import type { InstanceFolders, RunAs } from './launcher.ts';
 import { exitOf, type InstanceRun, killReason, unwitnessedExit } from './run.ts';
 
-const FILE = 'exit';
+export const EXIT_FILE = 'exit';
 /** Shells report the end by signal n as exit code 128 + n. */
 const SIGNAL_BASE = 128;
 
@@ -20,9 +20,9 @@ const SIGNAL_BASE = 128;
  * it.
  */
 export function createExitFile({ own }: InstanceFolders, runAs: RunAs): string {
-  const file = join(own, FILE);
+  const file = join(own, EXIT_FILE);
   try {
-    rmSync(file, { force: true });
+    if (existsSync(file)) rmSync(file);
     writeFileSync(file, '', { mode: 0o600 });
     if (runAs.user) {
       chownSync(file, process.getuid?.() ?? 0, runAs.user.gid);
@@ -31,7 +31,7 @@ export function createExitFile({ own }: InstanceFolders, runAs: RunAs): string {
   } catch (error) {
     throw fileFailure(error, file);
   }
-  return join(runAs.folders.own, FILE);
+  return join(runAs.folders.own, EXIT_FILE);
 }
 
 /** The exit of a leader that is a child of tendril. */
@@ -66,7 +66,7 @@ function readExit(
 /** Null if none was written. */
 export function readExitCode({ own }: InstanceFolders): number | null {
   try {
-    const text = readFileSync(join(own, FILE), 'utf8');
+    const text = readFileSync(join(own, EXIT_FILE), 'utf8');
     return /^\d{1,3}\n$/.test(text) ? Number(text) : null;
   } catch {
     return null;
@@ -76,7 +76,7 @@ export function readExitCode({ own }: InstanceFolders): number | null {
 /** For a program that was killed before it could write its code. */
 export function writeExitCode({ own }: InstanceFolders, exitCode: number): void {
   try {
-    writeFileSync(join(own, FILE), `${exitCode}\n`);
+    writeFileSync(join(own, EXIT_FILE), `${exitCode}\n`);
   } catch {
     // The disk is full. After a restart the code is unknown.
   }

@@ -1,8 +1,10 @@
 /** Reads and copies parts of a file that another process appends to. */
-import { constants, readSync, writeSync } from 'node:fs';
+import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 
 export const CHUNK_BYTES = 64 * 1024;
+const PAGE_BYTES = 4 * 1024;
+const TO_READ = constants.O_RDONLY | constants.O_NONBLOCK;
 /** How many chunks are copied synchronously at most. */
 const LAST_ROUNDS = 8;
 
@@ -17,9 +19,10 @@ export async function readRange(
   position: number,
   length: number,
 ): Promise<Uint8Array> {
+  if (length <= PAGE_BYTES) return readPage(path, position, length);
   let file: FileHandle;
   try {
-    file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+    file = await open(path, TO_READ);
   } catch {
     return new Uint8Array(0);
   }
@@ -29,6 +32,22 @@ export async function readRange(
     return buffer.subarray(0, bytesRead);
   } finally {
     await file.close();
+  }
+}
+
+/** Synchronous: for the output of a short task, the thread pool costs ten times the read. */
+function readPage(path: string, position: number, length: number): Uint8Array {
+  let file: number;
+  try {
+    file = openSync(path, TO_READ);
+  } catch {
+    return new Uint8Array(0);
+  }
+  try {
+    const buffer = Buffer.allocUnsafe(length);
+    return buffer.subarray(0, readSync(file, buffer, 0, length, position));
+  } finally {
+    closeSync(file);
   }
 }
 

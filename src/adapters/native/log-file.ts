@@ -278,7 +278,8 @@ export class LogFile {
   }
 
   async #positionOfTail(lines: number | undefined, end: number): Promise<number> {
-    if (lines === undefined) return this.#olderStart;
+    // Each line has at least one byte.
+    if (lines === undefined || end - this.#olderStart <= lines) return this.#olderStart;
     let position = end;
     if (lines === 0) return position;
     // A newline at the very end closes the last line; it does not begin another.
@@ -321,10 +322,11 @@ export class LogFile {
 
 /** Returns size 0 also if the instance has replaced the file. It then loses only its own output. */
 function statOf(path: string): { readonly size: number; readonly mtimeMs: number } {
+  const none = { size: 0, mtimeMs: 0 };
   try {
-    return statSync(path);
+    return statSync(path, { throwIfNoEntry: false }) ?? none;
   } catch {
-    return { size: 0, mtimeMs: 0 };
+    return none;
   }
 }
 
