@@ -8,7 +8,7 @@
  *   node host.cjs MODULE serve SOCKET       runs it once for each `WasmJob` that arrives
  */
 
-/** One line of JSON on the socket. The answer is one byte: the exit code. */
+/** One line of JSON. The answer is the exit code in one byte, or the end of the process. */
 export interface WasmJob {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -29,11 +29,6 @@ interface ModuleExit {
   readonly exitCode: number;
   /** A line for the output; empty if the module has ended by itself. */
   readonly problem: string;
-  readonly memoryBytes: number;
-}
-
-interface ModuleInstance {
-  readonly exports: { readonly memory: { readonly buffer: ArrayBuffer } };
 }
 
 /** Node has this object, but its types come only with those of browsers. */
@@ -43,12 +38,21 @@ declare const WebAssembly: {
     imports(module: object): { readonly module: string; readonly name: string }[];
     exports(module: object): { readonly name: string; readonly kind: string }[];
   };
-  readonly Instance: new (module: object, imports: object) => ModuleInstance;
+  readonly Instance: new (module: object, imports: object) => object;
   readonly Memory: new (size: { initial: number }) => object;
 };
 
 export function hostScript(): string {
-  const functions = [main, serve, openToAppend, compile, runModule, instantiate, openLinks];
+  const functions = [
+    main,
+    serve,
+    createMemoryFreer,
+    openToAppend,
+    compile,
+    runModule,
+    instantiate,
+    openLinks,
+  ];
   const modules = ['fs', 'net', 'readline', 'wasi'].map(
     (name) => `${name}: require('node:${name}')`,
   );
@@ -80,7 +84,7 @@ function serve(node: NodeModules, module: object | string, path: string): void {
   const socket = net.connect(path);
   const end = () => process.exit(0);
   const jobs = readline.createInterface({ input: socket }).on('error', end).on('close', end);
-  let garbageBytes = 0;
+  const freeMemory = createMemoryFreer();
   jobs.on('line', (line) => {
     const job: WasmJob = JSON.parse(line);
     // Such as a full disk. The process ends, and its own output is not kept.
@@ -88,16 +92,31 @@ function serve(node: NodeModules, module: object | string, path: string): void {
     process.on('uncaughtExceptionMonitor', (error) => append(job.outputFile, `${error}\n`));
     const output = () => openToAppend(node, job.outputFile);
     const files = [fs.openSync('/dev/null', 'r'), output(), output()] as const;
-    const { exitCode, memoryBytes, problem } = runModule(node, module, job, files);
+    const { exitCode, problem } = runModule(node, module, job, files);
     if (problem !== '') append(job.outputFile, problem);
     append(job.exitFile, `${exitCode}\n`);
-    socket.write(Uint8Array.of(exitCode));
-    // The memory of ended instances counts against the limit of the next one.
-    garbageBytes += memoryBytes;
-    if (garbageBytes < 8 * 2 ** 20) return;
-    garbageBytes = 0;
-    globalThis.gc?.();
+    if (freeMemory()) socket.write(Uint8Array.of(exitCode));
+    else end();
   });
+}
+
+/**
+ * The memory of ended instances would count against the limit of the next one. The function frees
+ * it, and returns false if V8 still holds it, as happens at times. Then the process has to end.
+ */
+function createMemoryFreer(): () => boolean {
+  const [collectedFromBytes, keptMaxBytes] = [8 * 2 ** 20, 16 * 2 ** 20];
+  let cleanBytes: number | null = null;
+  return () => {
+    const beforeBytes = cleanBytes;
+    if (process.memoryUsage.rss() < (beforeBytes ?? 0) + collectedFromBytes) return true;
+    // V8 frees it in the background. The second collection waits for that.
+    globalThis.gc?.();
+    globalThis.gc?.();
+    cleanBytes = process.memoryUsage.rss();
+    // The first job also compiles the code, which stays.
+    return beforeBytes === null || cleanBytes < beforeBytes + keptMaxBytes;
+  };
 }
 
 function openToAppend({ fs }: NodeModules, path: string): number {
@@ -167,12 +186,11 @@ function runModule(
     }
   }
   while (descriptors > 0) calls.fd_close(--descriptors);
-  const memoryBytes = typeof instance === 'string' ? 0 : instance.exports.memory.buffer.byteLength;
-  return { exitCode, problem, memoryBytes };
+  return { exitCode, problem };
 }
 
 /** Returns the instance, or why there is none. */
-function instantiate(module: object | string, calls: object): ModuleInstance | string {
+function instantiate(module: object | string, calls: object): object | string {
   if (typeof module === 'string') return module;
   try {
     return new WebAssembly.Instance(module, { wasi_snapshot_preview1: calls });

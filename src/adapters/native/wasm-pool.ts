@@ -3,11 +3,13 @@
  * a user id and control groups of its own, and runs one task at a time.
  *
  *  W1. Tasks share a runner only if they have the same module, user and resources.
- *  W2. A task that has waited for about as long as the start of a process takes gets a new runner.
- *      So short tasks need few runners, and long ones run side by side.
+ *  W2. While tasks wait, the number of their runners doubles from time to time. It exceeds the
+ *      number of cores only if no task has ended meanwhile. So short tasks need few runners, and
+ *      long ones run side by side.
  *  W3. A runner without a task ends after `limits.wasmIdleMs`.
  */
 import { randomBytes } from 'node:crypto';
+import { availableParallelism } from 'node:os';
 import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -19,6 +21,7 @@ import { type NativeComponents, type NativeInit, NativeRuntime } from './supervi
 import { launchHost, type WasmSpec, wasmSpecOf } from './wasm.ts';
 import { WasmRunner } from './wasm-runner.ts';
 
+/** About as long as the start of a runner takes. A shorter wait is not worth a new one. */
 const PATIENCE_MS = 100;
 
 export interface WasmPoolListener {
@@ -29,7 +32,6 @@ export interface WasmPoolListener {
 }
 
 interface Waiter {
-  readonly sinceMs: number;
   resolve(runner: WasmRunner): void;
   reject(error: unknown): void;
 }
@@ -93,7 +95,7 @@ export class WasmPool {
       return Promise.resolve(idle.runner);
     }
     return new Promise((resolve, reject) => {
-      group.waiters.push({ sinceMs: this.#clock.elapsedMs(), resolve, reject });
+      group.waiters.push({ resolve, reject });
       this.#grow(group);
     });
   }
@@ -124,13 +126,15 @@ export class WasmPool {
     return this.supervisor.remove(id);
   }
 
-  /** Runners end after their present tasks. */
-  close(): Promise<void> {
+  /** Busy runners end after their present tasks. */
+  async close(): Promise<void> {
     for (const { waiters } of this.#groups.values())
       for (const waiter of waiters.splice(0))
         waiter.reject(new CodedError('unavailable', 'the runtime is closed'));
+    const ends = [...this.#idle.keys()].map(({ runner }) => this.end(runner.id));
     for (const id of this.#members.keys()) this.#forget(id);
-    return this.supervisor.close();
+    await Promise.allSettled(ends);
+    await this.supervisor.close();
   }
 
   /** If the removal fails, the next start of tendril repeats it. */
@@ -144,10 +148,12 @@ export class WasmPool {
     if (waiters.length === 0) return;
     if (members.size === 0) this.#startRunner(group);
     if ([...members].some(({ isStarting }) => isStarting)) return;
+    const [first] = waiters;
     group.cancelGrowth ??= this.#clock.startTimer(PATIENCE_MS, () => {
       group.cancelGrowth = null;
-      const lateMs = this.#clock.elapsedMs() - PATIENCE_MS;
-      for (const { sinceMs } of waiters) if (sinceMs <= lateMs) this.#startRunner(group);
+      const room = waiters[0] === first ? Infinity : availableParallelism() - members.size;
+      const count = Math.min(room, members.size, waiters.length);
+      for (let started = 0; started < count; started += 1) this.#startRunner(group);
       this.#grow(group);
     });
   }

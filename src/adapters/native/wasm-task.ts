@@ -2,20 +2,30 @@
  * The files of one WebAssembly task. They are those of any native instance, but its record names a
  * runner instead of a process. Nothing is synced, for the reasons in record.ts.
  */
-import { chmodSync, closeSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  closeSync,
+  mkdirSync,
+  readFileSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import type { FoundInstance, StartRequest } from '../../ports/runtime.ts';
 import { instanceEnvironment } from './environment.ts';
-import { createExitFile } from './exit-file.ts';
+import { createExitFile, EXIT_FILE } from './exit-file.ts';
 import { provideArtifacts } from './instance-artifacts.ts';
 import { writeInstanceFiles } from './instance-files.ts';
 import { shareOutput } from './instance-starter.ts';
 import { changeOwner } from './isolation.ts';
 import type { InstanceFolders, RunAs } from './launcher.ts';
 import { LOG_FILE, LogFile } from './log-file.ts';
+import { removeFolder } from './remove-folder.ts';
 import { wasmSpecOf } from './wasm.ts';
 import type { WasmJob } from './wasm-host.ts';
 import type { WasmRunner } from './wasm-runner.ts';
@@ -62,10 +72,14 @@ export class WasmTask {
     const { args, files, module } = wasmSpecOf(assignment.spec);
     const { folders, log } = this;
     const { user, volumePath } = runner.runAs;
-    const seen = { own: volumePath(folders.own), work: volumePath(folders.work) };
+    const own = volumePath(folders.own);
+    const seen = { own, work: `${own}/work` };
     const runAs: RunAs = { ...runner.runAs, folders: seen };
+    // The usual case needs no turn of the event loop, during which the runner would be idle.
+    const isNew = mkdirSync(folders.own, { recursive: true, mode: 0o700 }) !== undefined;
     mkdirSync(folders.work, { recursive: true, mode: 0o700 });
-    await changeOwner(folders.work, user);
+    if (!isNew) await changeOwner(folders.work, user);
+    else if (user) chownSync(folders.work, user.uid, user.gid);
     writeInstanceFiles(folders.work, files, user, secrets);
     if (artifacts.length > 0) await provideArtifacts(artifacts, folders, runAs);
     await log.beginRun();
@@ -84,9 +98,23 @@ export class WasmTask {
       args: [module, ...args],
       env: instanceEnvironment(request, nodeUid, runAs),
       folder: seen.work,
-      outputFile: join(seen.own, LOG_FILE),
+      outputFile: `${own}/${LOG_FILE}`,
       exitFile,
     };
+  }
+
+  async removeFiles(): Promise<void> {
+    const { own, work } = this.folders;
+    this.log.close();
+    try {
+      // Most tasks leave only these. To search their folders would cost more than their run.
+      for (const name of [RECORD, EXIT_FILE, LOG_FILE]) unlinkSync(`${own}/${name}`);
+      // These free blocks, which can wait for the disk.
+      await rmdir(work);
+      await rmdir(own);
+    } catch {
+      await removeFolder(own);
+    }
   }
 
   /** The next tasks of its runner have the same user id, and must not reach its files. */

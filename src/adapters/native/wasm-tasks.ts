@@ -93,7 +93,7 @@ export class WasmTasks implements Runtime {
       try {
         await this.#start(task, request);
       } catch (error) {
-        if (!known) await removeFolder(task.folders.own);
+        if (!known) await task.removeFiles();
         throw fileFailure(error, `start of ${id}`);
       }
       return [];
@@ -109,8 +109,7 @@ export class WasmTasks implements Runtime {
       const task = this.#tasks.get(id);
       if (!task) return;
       await this.#kill(id);
-      task.log.close();
-      await removeFolder(task.folders.own).catch((error: unknown) => {
+      await task.removeFiles().catch((error: unknown) => {
         throw fileFailure(error, task.folders.own);
       });
       this.#tasks.delete(id);
