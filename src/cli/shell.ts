@@ -40,7 +40,7 @@ export interface Shell {
   nowMs(): number;
   /** The data directory of a node on this machine: `--data-dir`, environment or default. */
   dataDirectory(option: string | undefined): Promise<string>;
-  /** Whether a node of this user could protect its files from processes and Python scripts. */
+  /** Whether a node of this user could protect its files from services outside containers. */
   isolation(): Promise<IsolationFinding>;
   /** The Python that a node of this user would use. `detail`: its version, or the problem. */
   python(): Promise<{ readonly available: boolean; readonly detail: string }>;

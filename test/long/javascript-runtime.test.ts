@@ -1,7 +1,15 @@
 /** The runtime `javascript` passes the suite of all runtimes. */
-import { createJavaScriptRuntime } from '../../src/adapters/native/module-runtimes.ts';
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { prepareJavaScript } from '../../src/adapters/native/javascript.ts';
+import { createJavaScriptRuntime, detectNode } from '../../src/adapters/native/module-runtimes.ts';
+import { OwnNode } from '../../src/adapters/native/own-node.ts';
+import { NativeRuntime } from '../../src/adapters/native/supervisor.ts';
 import { clock, leftovers } from '../../src/adapters/native/testing.ts';
 import { runtimeConformance } from '../conformance/runtime.ts';
+import { type RuntimeFixture, RuntimeNode } from '../conformance/runtime-node.ts';
 
 const javascript = (script: string, ...args: string[]) => ({
   runtime: 'javascript' as const,
@@ -14,7 +22,7 @@ const SERVE =
 const WAIT =
   'while (!fs.existsSync(process.argv[2])) await new Promise((go) => setTimeout(go, 50));';
 
-runtimeConformance('javascript', () => ({
+const fixture = (): RuntimeFixture => ({
   programs: {
     serve: () => ({ ...javascript(SERVE), ports: [{}] }),
     serveWhen: (file) => ({ ...javascript(`${WAIT} ${SERVE}`, file), ports: [{}] }),
@@ -57,4 +65,33 @@ runtimeConformance('javascript', () => ({
   create: (directory, nodeUid) =>
     createJavaScriptRuntime({ clock }, { directory, nodeUid, volumes: `${directory}.volumes` }),
   leftovers: (directory, nodeUid, id) => leftovers('javascript', directory, nodeUid, id),
-}));
+});
+
+runtimeConformance('javascript', fixture);
+
+test('an instance runs a Node that only root can reach, without the flags of tendril', async () => {
+  const base = mkdtempSync(join(tmpdir(), 'tendril-node-'));
+  const hidden = join(base, 'node');
+  symlinkSync(process.execPath, hidden);
+  const prepare = prepareJavaScript(new OwnNode(hidden));
+  const launcher = { name: 'javascript', detect: detectNode, prepare } as const;
+  const create = (directory: string, nodeUid: string) =>
+    new NativeRuntime(launcher, { clock }, { directory, nodeUid });
+  const node = new RuntimeNode({ ...fixture(), create }, join(base, 'own'), `js-${process.pid}`);
+  process.env.NODE_OPTIONS = '--no-warnings';
+  try {
+    await node.open();
+    const facts = '[process.execPath, process.execArgv, process.env.NODE_OPTIONS]';
+    await node.start('show-1', javascript(`console.log(JSON.stringify(${facts}));`));
+    const [line = ''] = await node.linesUntil('show-1', () => true);
+    expect(JSON.parse(line)).toEqual([
+      '/run/tendril/instances/.node',
+      ['--preserve-symlinks', '--preserve-symlinks-main'],
+      null,
+    ]);
+  } finally {
+    delete process.env.NODE_OPTIONS;
+    await node.dispose();
+    rmSync(base, { recursive: true });
+  }
+});

@@ -16,7 +16,7 @@ export async function detectLauncher(
     return {
       available: false,
       detail: protection.detail,
-      warning: `no process and no Python script runs here: ${protection.detail}`,
+      warning: `only containers can run here: ${protection.detail}`,
     };
   const isIsolated = protection.kind === 'isolated';
   const detection = await launcher.detect(isIsolated ? probeUser() : null);

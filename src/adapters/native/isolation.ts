@@ -57,7 +57,7 @@ export async function detectProtection(): Promise<Protection> {
     if (obstacle !== null)
       return {
         kind: 'unprotected',
-        detail: `${obstacle}: processes and Python scripts can read all that tendril can, its keys included`,
+        detail: `${obstacle}: services outside containers can read all that tendril can, its keys included`,
       };
     const [program = '', ...words] = [...wordsToBecome(probeUser()), '/bin/sh', '-c', ':'];
     await promisify(execFile)(program, words, { env: { LC_ALL: 'C' }, timeout: TOOL_TIMEOUT_MS });

@@ -12,12 +12,12 @@ export function prepareJavaScript(node = new OwnNode()): Launcher['prepare'] {
     assert(spec.runtime === 'javascript', `${spec.runtime} at the javascript runtime`);
     const { folders, hostPath, user } = runAs;
     const script = writeScript(FILE, spec.script, runAs);
-    // Node resolves imports from the place of this link, so the module finds the files and the
-    // artifacts of its service.
+    // With the flags, Node goes by the names of links instead of their targets. So the module can
+    // import the files and artifacts in its working folder.
     linkInWorkFolder(hostPath(folders.work), FILE, script, user);
     return {
       executable: await node.pathFor(runAs),
-      args: ['--preserve-symlinks-main', FILE, ...spec.args],
+      args: ['--preserve-symlinks', '--preserve-symlinks-main', FILE, ...spec.args],
       workingDir: folders.work,
     };
   };

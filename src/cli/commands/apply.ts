@@ -1,6 +1,7 @@
 /** `tendril apply -f FILE` */
 import type { Command } from 'commander';
 import type { ApplyResult } from '../../api/schemas.ts';
+import type { ApiClient } from '../api/api-client.ts';
 import { withClient } from '../connect.ts';
 import { referenceTo } from '../kinds.ts';
 import { applyAll, refuse } from '../manifest/apply-all.ts';
@@ -44,7 +45,9 @@ export function register(program: Command, shell: Shell): void {
     const manifests = await readManifests(shell, flags.filename);
     await withClient(shell, called, async (client) => {
       const resources = manifests.map((manifest) => manifest.resource);
-      const results = await applyAll(client, resources, flags.dryRun === true);
+      const files = flags.dryRun ? [] : manifests.flatMap(({ contentsPath }) => contentsPath ?? []);
+      const apply = () => applyAll(client, resources, flags.dryRun === true);
+      const results = await (files.length > 0 ? sendFiles(client, shell, files, apply) : apply());
       report(shell, results, flags);
       refuse(results, manifests);
       if (!flags.wait || flags.dryRun) return;
@@ -67,6 +70,17 @@ export function register(program: Command, shell: Shell): void {
         for (const name of names) shell.stdout.write(`${await runningMessage(client, name)}\n`);
     });
   });
+}
+
+async function sendFiles<T>(
+  { blobs }: ApiClient,
+  shell: Shell,
+  paths: readonly string[],
+  apply: () => Promise<T>,
+): Promise<T> {
+  const { sendContents } = await import('../contents/send.ts');
+  const { originsOf } = await import('../contents/sources.ts');
+  return sendContents(blobs, shell, (await Promise.all(paths.map(originsOf))).flat(), apply);
 }
 
 function report(

@@ -4,10 +4,11 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { toName } from '../../core/base/ids.ts';
 import { COVERAGES } from '../../core/model/service.ts';
 import { withClient } from '../connect.ts';
-import { filesToSend, withRunFiles } from '../contents/run-files.ts';
+import { filesToSend, type SentFile, withRunFiles } from '../contents/run-files.ts';
 import { addExamples, durationOption, selectorOption, wholeNumber } from '../options.ts';
 import { newRunId, setOption } from '../run-options.ts';
 import { endAs, showRun } from '../run-output.ts';
+import { programOf, type RunProgram } from '../run-program.ts';
 import type { Shell } from '../shell.ts';
 
 interface RunFlags {
@@ -24,7 +25,7 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('run')
     .description(
-      'Runs a command on a node, shows its output, and ends with its exit code. Ctrl-C ends the command, too.',
+      'Runs a command on a node, shows its output, and ends with its exit code. Ctrl-C ends the command, too. A local .wasm or .mjs file runs as a module, for which the node needs nothing installed.',
     )
     .argument('<command...>', 'program and arguments, after --')
     .option('--on <labels>', 'only on nodes with these labels, for example arch=arm64', labels)
@@ -47,14 +48,16 @@ export function register(program: Command, shell: Shell): void {
     'tendril run -- uname -a',
     'tendril run --on site=north --parallel per-node -- uptime',
     'tendril run --with data.csv -- python3 train.py',
+    'tendril run -- resize.wasm photo.jpg',
   ).action(async (words: string[], flags: RunFlags, called: Command) => {
     const name = toName(basename(words[0] ?? '')) || 'run';
     const id = newRunId(name);
     const { detach, on: select, with: named = [], ...rules } = flags;
-    const spec = { runtime: 'process' as const, command: words, select, ...rules };
+    const chosen = await programOf(shell, words);
+    const spec = { ...chosen, select, ...rules };
     try {
       await withClient(shell, called, async (client) => {
-        const files = filesToSend(shell, words, named);
+        const files = filesOf(shell, chosen, words, named);
         await withRunFiles(client, shell, files, (artifacts) =>
           client.runs.submit([{ id, name, spec: { ...spec, artifacts } }]),
         );
@@ -66,6 +69,21 @@ export function register(program: Command, shell: Shell): void {
       throw error;
     }
   });
+}
+
+/** A script is part of its spec. A module is sent from anywhere, and gets its base name. */
+function filesOf(
+  shell: Shell,
+  program: RunProgram,
+  words: readonly string[],
+  named: readonly string[],
+): SentFile[] {
+  const [first = '', ...args] = words;
+  const paths = filesToSend(shell, program.runtime === 'process' ? words : ['', ...args], named);
+  const files = paths.map((path) => ({ source: path, path }));
+  if (program.runtime !== 'wasm') return files;
+  const { module } = program;
+  return [{ source: first, path: module }, ...files.filter(({ path }) => path !== module)];
 }
 
 /** `node=shop/n1`, as in `get nodes`, is the node n1 of the cluster shop. */

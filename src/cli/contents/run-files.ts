@@ -27,6 +27,13 @@ export function filesToSend(
   return inside.filter((path) => !inside.some((folder) => path.startsWith(`${folder}/`)));
 }
 
+export interface SentFile {
+  /** On this machine. */
+  readonly source: string;
+  /** In the working folder of the task. */
+  readonly path: string;
+}
+
 /**
  * Calls `submit` while the files are artifacts. The run keeps their contents, so they need no name
  * afterwards.
@@ -34,14 +41,14 @@ export function filesToSend(
 export async function withRunFiles<T>(
   client: ApiClient,
   shell: Shell,
-  paths: readonly string[],
+  files: readonly SentFile[],
   submit: (artifacts: { readonly name: string; readonly path: string }[]) => Promise<T>,
 ): Promise<T> {
   const artifacts: { name: string; path: string }[] = [];
   try {
-    for (const path of paths) {
+    for (const { path, source } of files) {
       const name = newRunId('sent');
-      const origins = await originsOf(resolve(shell.cwd, path));
+      const origins = await originsOf(resolve(shell.cwd, source));
       const { blob } = must(origins.at(-1), 'a blob');
       await sendContents(client.blobs, shell, origins, () => client.blobs.name(name, blob));
       artifacts.push({ name, path });

@@ -34,7 +34,7 @@ export async function checkMachine(
 function checkNode(): Check {
   const finding = `${process.version.slice(1)} (${process.platform} ${process.arch})`;
   if (Number.parseInt(process.versions.node, 10) >= NODE_MAJOR_MIN)
-    return { name: 'node.js', result: 'ok', finding };
+    return { name: 'node.js', result: 'ok', finding: `${finding}; runs javascript and wasm` };
   return {
     name: 'node.js',
     result: 'fail',
@@ -113,7 +113,7 @@ async function checkIsolation(shell: Shell): Promise<Check> {
   if (kind === 'isolated') return { name, result: 'ok', finding };
   const advice =
     kind === 'unable'
-      ? 'Install util-linux. Until then this node runs no processes and no Python scripts.'
+      ? 'Install util-linux. Until then this node runs only containers.'
       : 'Run tendril as root and outside of a container, or run only services that you trust.';
   return { name, result: 'warn', finding, advice };
 }

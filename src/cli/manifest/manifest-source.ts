@@ -1,5 +1,6 @@
 /** The text of a manifest, and the files that it can name. */
 import type { Result } from '../../core/base/result.ts';
+import type { FileBlob } from '../../core/model/artifact.ts';
 import type { Variables } from '../compose/interpolate.ts';
 
 /** Paths are as the manifest has them: absolute, or relative to the manifest. */
@@ -10,6 +11,8 @@ export interface LocalFiles {
   typeOf(path: string): Promise<'file' | 'other' | null>;
   /** A refusal completes a sentence that begins with the path. */
   readText(path: string, maxBytes: number): Promise<Result<string, string>>;
+  /** For an artifact, with the absolute path. Missing where no artifact can be sent. */
+  hash?(path: string): Promise<Result<FileBlob & { readonly path: string }, string>>;
 }
 
 export interface ManifestSource {

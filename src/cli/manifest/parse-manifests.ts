@@ -18,6 +18,7 @@ import { API_VERSION } from '../../core/model/service.ts';
 import { type Finding, validate } from '../../core/model/validation.ts';
 import { isComposeFile } from '../compose/parse-compose.ts';
 import type { ManifestSource } from './manifest-source.ts';
+import { readModuleFile } from './module-file.ts';
 import { type PlacedResource, readCompose } from './read-compose.ts';
 import { type DocumentPath, parseYamlDocuments, type YamlDocument } from './yaml-documents.ts';
 
@@ -25,6 +26,8 @@ export interface Manifest {
   readonly resource: Resource;
   readonly file: string;
   readonly line: number;
+  /** Of an artifact: the local file that `apply` sends first. */
+  readonly contentsPath?: string | undefined;
 }
 
 const NAMES = KINDS.map(({ kind }) => kind);
@@ -54,8 +57,9 @@ export async function parseManifests(
         problems.push(...outcome.error);
         continue;
       }
-      for (const { line, place, resource } of outcome.value) {
-        const manifest = { resource, file: source.name, line };
+      for (const { place, ...read } of outcome.value) {
+        const { resource } = read;
+        const manifest = { ...read, file: source.name };
         const { kind, metadata } = resource;
         const { name } = metadata;
         const first = seen.get(`${kind}/${name}`);
@@ -86,9 +90,25 @@ async function readResources(
   const { start, value } = document;
   if (isObject(value) && isComposeFile(value))
     return readCompose(source, { ...document, value }, onNote);
-  const read = await readDocument(source, document);
-  const place = at(source, document, ['metadata', 'name'], '');
-  return read.ok ? ok([{ resource: read.value, line: start.line, place }]) : read;
+  const where = { line: start.line, place: at(source, document, ['metadata', 'name'], '') };
+  if (!isObject(value) || !isObject(value.spec) || !hasModuleFile(value.spec)) {
+    const read = await readDocument(source, document);
+    return read.ok ? ok([{ resource: read.value, ...where }]) : read;
+  }
+  const owner = isObject(value.metadata) ? String(value.metadata.name) : '';
+  const module = await readModuleFile(source.files, owner, value.spec);
+  if (!module.ok) return refused([at(source, document, ['spec', 'moduleFile'], module.error)]);
+  const { artifact, contentsPath, spec } = module.value;
+  const read = await readDocument(source, { ...document, value: { ...value, spec } });
+  if (!read.ok) return read;
+  return ok([
+    { resource: artifact, contentsPath, ...where },
+    { resource: read.value, ...where },
+  ]);
+}
+
+function hasModuleFile({ moduleFile, runtime }: Record<string, unknown>): boolean {
+  return runtime === 'wasm' && moduleFile !== undefined;
 }
 
 type Read = Result<Resource, readonly ErrorDetail[]>;

@@ -18,6 +18,8 @@ import type { YamlDocument } from './yaml-documents.ts';
 export interface PlacedResource {
   readonly resource: Resource;
   readonly line: number;
+  /** See `Manifest`. */
+  readonly contentsPath?: string;
   /** Of its name. */
   readonly place: Omit<ErrorDetail, 'message'>;
 }

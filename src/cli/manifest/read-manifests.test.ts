@@ -88,6 +88,21 @@ describe('valid manifests', () => {
     expect(manifest?.resource.spec).toMatchObject({ runtime: 'python', script: 'print("é")\n' });
   });
 
+  it('turns moduleFile into an artifact, which the task uses', async () => {
+    await writeFile(join(directory, 'x.wasm'), 'abc');
+    const [artifact, task] = await read(
+      'apiVersion: tendril/v1\nkind: Task\nmetadata: {name: a}\nspec: {runtime: wasm, moduleFile: ./x.wasm}\n',
+    );
+    expect(artifact).toMatchObject({
+      resource: { kind: 'Artifact', metadata: { name: 'a-module' }, spec: { bytes: 3 } },
+      contentsPath: join(directory, 'x.wasm'),
+    });
+    expect(task?.resource.spec).toMatchObject({
+      module: 'x.wasm',
+      artifacts: [{ name: 'a-module', path: 'x.wasm' }],
+    });
+  });
+
   it("reads edgeIO's listing 3.1 unchanged", async () => {
     const [manifest] = await read(`api_version: v0.1
 job_name: image_detection
@@ -262,6 +277,19 @@ describe('invalid manifests', () => {
       'names a script that is not there',
       'apiVersion: tendril/v1\nkind: Service\nmetadata: {name: a}\nspec: {runtime: python, scriptFile: no.py}\n',
       ['web.yaml:4:37: spec.scriptFile: no.py does not exist'],
+    ],
+    [
+      'names a module that is not there',
+      'apiVersion: tendril/v1\nkind: Task\nmetadata: {name: a}\nspec: {runtime: wasm, moduleFile: no.wasm}\n',
+      ['web.yaml:4:35: spec.moduleFile: no.wasm is not a file'],
+    ],
+    [
+      'names a module that is no artifact, in a task that needs what wasm cannot do',
+      'apiVersion: tendril/v1\nkind: Task\nmetadata: {name: a}\nspec: {runtime: wasm, module: a, objects: [{keys: a}]}\n',
+      [
+        'spec.objects: runtime wasm cannot use objects while it runs; run it as a task with inputs',
+        'spec.module: no entry of artifacts has this path',
+      ],
     ],
   ])('%s', async (_, text, expected) => {
     const found = await findings(read(text));

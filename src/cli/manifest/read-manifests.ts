@@ -6,6 +6,7 @@ import { limits } from '../../core/base/limits.ts';
 import { formatBytes } from '../../core/base/quantity.ts';
 import { ok, refused } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { hashOf } from '../contents/sources.ts';
 import { printable, type Shell } from '../shell.ts';
 import { formatDetail } from '../texts/error-details.ts';
 import type { LocalFiles, ManifestSource } from './manifest-source.ts';
@@ -57,6 +58,13 @@ function filesIn(directory: string, home: string): LocalFiles {
     async typeOf(path) {
       const found = await stat(resolve(directory, path)).catch(() => null);
       return found && (found.isFile() ? 'file' : 'other');
+    },
+    hash(written) {
+      const path = resolve(directory, written);
+      return hashOf(path).then(
+        (blob) => ok({ ...blob, path }),
+        (error: unknown) => refused(unreadable(written, error).details[0]?.message ?? ''),
+      );
     },
     async readText(path, maxBytes) {
       try {

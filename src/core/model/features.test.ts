@@ -1,5 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { commonFeatures, FEATURES, hasFeature, onTrial, withFeatures } from './features.ts';
+import {
+  commonFeatures,
+  FEATURES,
+  featuresFor,
+  featuresForRequest,
+  hasFeature,
+  onTrial,
+  withFeatures,
+} from './features.ts';
+import { taskSpecSchema, workOf } from './task.ts';
 
 describe('announced features', () => {
   test('fit the 64 characters that release 0.1 accepts', () => {
@@ -17,4 +26,19 @@ describe('announced features', () => {
   test('of a version on trial are those of its predecessor', () => {
     expect(onTrial('0.2.0', '0.1.0+tasks.1')).toBe('0.2.0+trial.tasks.1');
   });
+});
+
+test.each([
+  [{ runtime: 'python', script: 'x' }, false],
+  [{ runtime: 'javascript', script: 'x' }, true],
+  [{ runtime: 'wasm', module: 'x' }, true],
+])('release 0.1 gets no spec with a runtime that it does not know: %o', (written, isNew) => {
+  const spec = taskSpecSchema.parse(written);
+  const work = workOf(spec);
+  for (const features of [
+    featuresFor(work.program),
+    featuresForRequest({ type: 'submitRuns', runs: [], works: [work] }),
+    featuresForRequest({ type: 'applyResource', kind: 'Task', name: 'a', labels: {}, spec }),
+  ])
+    expect(features.includes('runtimes')).toBe(isNew);
 });

@@ -1,0 +1,21 @@
+/** Chooses the runtime for the words of `tendril run`. */
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { basename, extname, resolve } from 'node:path';
+import type { Shell } from './shell.ts';
+
+export type RunProgram =
+  | { readonly runtime: 'process'; readonly command: string[] }
+  | { readonly runtime: 'javascript'; readonly script: string; readonly args: string[] }
+  | { readonly runtime: 'wasm'; readonly module: string; readonly args: string[] };
+
+/** A local `.mjs` or `.wasm` file is a module. All else is a command of the node. */
+export async function programOf({ cwd }: Pick<Shell, 'cwd'>, words: string[]): Promise<RunProgram> {
+  const [first = '', ...args] = words;
+  const path = resolve(cwd, first);
+  const extension = existsSync(path) ? extname(path) : '';
+  if (extension === '.wasm') return { runtime: 'wasm', module: basename(path), args };
+  if (extension === '.mjs')
+    return { runtime: 'javascript', script: await readFile(path, 'utf8'), args };
+  return { runtime: 'process', command: words };
+}
