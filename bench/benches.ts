@@ -139,6 +139,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./vm.ts')).vm,
   },
   {
+    name: 'wasm',
+    summary: 'short WebAssembly tasks on two nodes; processes for comparison',
+    load: async () => (await import('./tasks/wasm.ts')).wasm,
+  },
+  {
     name: 'append',
     summary: 'appends per second of three replicas, and their latency; etcd for comparison',
     load: async () => (await import('./append.ts')).append,
