@@ -7,7 +7,8 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import * as z from 'zod/mini';
 import { CHECK_KINDS } from '../src/core/model/health.ts';
-import { serviceSchema } from '../src/core/model/service.ts';
+import { ABILITIES, type Ability, isAble } from '../src/core/model/runtime-abilities.ts';
+import { type RuntimeName, serviceSchema } from '../src/core/model/service.ts';
 
 const page = readFileSync(new URL('../docs/services.md', import.meta.url), 'utf8');
 
@@ -135,6 +136,25 @@ test('a field that the page calls optional may be left out, a required one may n
       spec,
     });
     expect(outcome.success, field).toBe(!fallback.startsWith('required'));
+  }
+});
+
+test('docs/runtimes.md says what each runtime can do', () => {
+  const text = readFileSync(new URL('../docs/runtimes.md', import.meta.url), 'utf8');
+  const [header = [], , ...lines] = (/^\| an instance can .*?\n\n/ms.exec(text)?.[0] ?? '')
+    .trim()
+    .split('\n')
+    .map((line) => line.slice(2, -2).split(' | '));
+  const columns = header.slice(2).map((cell) => cell.replaceAll('`', '').split(', '));
+  expect(columns.flat().toSorted()).toEqual(RUNTIMES.toSorted());
+  for (const [what, , ...answers] of lines) {
+    const [ability] = Object.entries(ABILITIES).find(([, named]) => named === what) ?? [];
+    expect(ability, what).toBeDefined();
+    for (const [at, runtimes] of columns.entries())
+      for (const runtime of runtimes)
+        expect(isAble(runtime as RuntimeName, ability as Ability), `${runtime}: ${what}`).toBe(
+          answers[at] === 'yes',
+        );
   }
 });
 
