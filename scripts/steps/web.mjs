@@ -28,7 +28,8 @@ export async function bundleWeb(entry) {
     target: 'es2023',
     minify: true,
     legalComments: 'none',
-    define: { WORLD_OUTLINES: JSON.stringify(projectOutlines()) },
+    // As a string: esbuild would put an object in a chunk that is always loaded.
+    define: { WORLD_OUTLINES: JSON.stringify(JSON.stringify(projectOutlines())) },
     logLevel: 'warning',
   });
   const page = { path: join(root, OUT, 'index.html'), contents: pageOf(metafile, entry) };

@@ -4,10 +4,11 @@
  */
 
 import type * as z from 'zod/mini';
+import { isConnected } from '../core/model/child-state.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError, type ErrorDetail, withoutTitle } from '../core/model/errors.ts';
 import { validate } from '../core/model/validation.ts';
-import { type ChildView, isConnected } from '../core/model/views.ts';
+import type { ChildView } from '../core/model/views.ts';
 import { callChild, readAnswer } from './child-api.ts';
 import type { RouteContext } from './context.ts';
 import { errorBodySchema, type NodeList, nodeListSchema } from './schemas.ts';

@@ -2,8 +2,10 @@
  * Asks an orchestrator and all clusters below it, at any depth. The command line does this itself
  * over the route of `--cluster`, so it works for each kind and with clusters of each release.
  */
+
+import { isConnected } from '../core/model/child-state.ts';
 import { CodedError } from '../core/model/errors.ts';
-import { type ChildView, isConnected } from '../core/model/views.ts';
+import type { ChildView } from '../core/model/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
 import { isClusterPath } from './context/cluster-path.ts';

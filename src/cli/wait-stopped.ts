@@ -1,11 +1,8 @@
 /** Waits until instances have stopped, after `delete` or `drain`, and names those that have not. */
+
+import { isConnected } from '../core/model/child-state.ts';
 import type { ChildKind } from '../core/model/membership.ts';
-import {
-  type ChildView,
-  type InstanceView,
-  isConnected,
-  type ServiceView,
-} from '../core/model/views.ts';
+import type { ChildView, InstanceView, ServiceView } from '../core/model/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { followFor } from './api/follow.ts';
 import { HintedError } from './hinted-error.ts';

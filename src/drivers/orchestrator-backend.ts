@@ -6,6 +6,7 @@ import type { PoolNode } from '../core/formation/pool.ts';
 import type { Impact } from '../core/kinds/impact.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
 import { kindNamed } from '../core/kinds/registry.ts';
+import { isConnected } from '../core/model/child-state.ts';
 import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { versionOf } from '../core/model/features.ts';
@@ -19,19 +20,18 @@ import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/mode
 import type { RunSelection, RunView } from '../core/model/run-view.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/self-organising.ts';
 import type { TokenRole } from '../core/model/token.ts';
-import {
-  type ChildView,
-  type ChosenInstance,
-  type EventView,
-  type InstanceView,
-  isConnected,
-  type ResourceView,
-  type ServiceView,
-  type StatusView,
-  type TokenView,
-  type VersionView,
-  type ViewChange,
-  type VolumeView,
+import type {
+  ChildView,
+  ChosenInstance,
+  EventView,
+  InstanceView,
+  ResourceView,
+  ServiceView,
+  StatusView,
+  TokenView,
+  VersionView,
+  ViewChange,
+  VolumeView,
 } from '../core/model/views.ts';
 import { operationView } from '../core/orchestrator/operation-view.ts';
 import { serviceView, versionViews } from '../core/orchestrator/service-views.ts';

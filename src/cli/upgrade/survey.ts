@@ -1,7 +1,7 @@
 /** Finds the nodes that an upgrade can reach. */
 import { isName } from '../../core/base/ids.ts';
+import { isConnected } from '../../core/model/child-state.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { isConnected } from '../../core/model/views.ts';
 import type { OrchestratorTree } from '../../core/upgrade/schedule.ts';
 import type { UpgradeClient } from '../api/upgrade-client.ts';
 import { type ClusterPath, isClusterPath } from '../context/cluster-path.ts';

@@ -161,10 +161,6 @@ export const childViewSchema = z.strictObject({
 });
 export type ChildView = z.output<typeof childViewSchema>;
 
-export function isConnected({ state }: Pick<ChildView, 'state'>): boolean {
-  return state !== 'silent' && state !== 'lost' && state !== 'expected';
-}
-
 /** A free node that a query has found. */
 export const freeNodeViewSchema = z.strictObject({
   /** Its path, as in `ChildView`. */

@@ -6,6 +6,6 @@ export interface Outlines {
   readonly borders: string;
 }
 
-declare const WORLD_OUTLINES: Outlines;
+declare const WORLD_OUTLINES: string;
 
-export const outlines = WORLD_OUTLINES;
+export const outlines: Outlines = JSON.parse(WORLD_OUTLINES);

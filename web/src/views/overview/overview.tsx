@@ -2,7 +2,8 @@
 import './overview.css';
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { type ChildView, isConnected } from '../../../../src/core/model/views.ts';
+import { isConnected } from '../../../../src/core/model/child-state.ts';
+import type { ChildView } from '../../../../src/core/model/views.ts';
 import { Usage } from '../../charts/usage.tsx';
 import { Badge, HealthIcon } from '../../components/badge.tsx';
 import { Meter } from '../../components/meter.tsx';
