@@ -56,13 +56,16 @@ export const events = watched<EventView>('event');
 export const compareNames = new Intl.Collator('en', { numeric: true }).compare;
 
 export function startLiveState(): void {
+  const isHidden = signal(document.hidden);
+  document.addEventListener('visibilitychange', () => {
+    isHidden.value = document.hidden;
+  });
+  clusterPath.subscribe(forgetState);
+  credential.subscribe(forgetState);
   effect(() => {
     const clusters = clusterPath.value;
-    lists.value = {};
-    status.value = null;
-    isLoaded.value = false;
-    connectionError.value = null;
-    if (credential.value === null) return;
+    // The watches of six hidden tabs would take all connections that the browser allows.
+    if (credential.value === null || isHidden.value) return;
     const stopped = new AbortController();
     void keepWatching(clusters, stopped.signal);
     // An open watch outlives its token. These requests notice that the token has expired.
@@ -74,6 +77,13 @@ export function startLiveState(): void {
       stopPolling();
     };
   });
+}
+
+function forgetState(): void {
+  lists.value = {};
+  status.value = null;
+  isLoaded.value = false;
+  connectionError.value = null;
 }
 
 async function keepWatching(clusters: readonly string[], stopped: AbortSignal): Promise<void> {
