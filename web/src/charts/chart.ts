@@ -13,7 +13,7 @@ export interface ChartLook {
   readonly onPoint: (index: number | null) => void;
 }
 
-const FONT = '10px system-ui, sans-serif';
+const FONT = '10px Inter, system-ui, sans-serif';
 const POWERS_OF_TWO = Array.from({ length: 60 }, (_, exponent) => 2 ** exponent);
 
 /** Returns the function that removes the chart. */
@@ -26,24 +26,25 @@ export function drawChart(element: HTMLElement, series: ChartSeries, look: Chart
     {
       width,
       height,
-      padding: [8, 14, 0, 0],
+      padding: [10, 20, 0, 0],
       legend: { show: false },
       cursor: { y: false, drag: { x: false }, sync: { key: 'readings' } },
       scales: { y: { range: (_chart, _min, max) => [0, max || 1] } },
       axes: [
         {
           ...axis,
-          size: 20,
+          size: 22,
+          gap: 8,
           space: 55,
           grid: { show: false },
           values: (_, ticks) => ticks.map(formatMinute),
         },
         {
           ...axis,
-          size: 42,
+          size: 46,
           space: 22,
           grid: { stroke: borderColor, width: 1 },
-          values: (_, ticks) => ticks.map(format),
+          values: (_, ticks) => ticks.map((tick) => (tick === 0 ? '0' : format(tick))),
           ...(isBinary && { incrs: POWERS_OF_TWO }),
         },
       ],

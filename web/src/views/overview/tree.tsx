@@ -41,9 +41,7 @@ export function Tree({ clusters, nodes }: TreeProps) {
           ))}
         </ul>
       </div>
-      <div class="legend">
-        The length of a bar is the capacity of CPU. Its dark part is reserved.
-      </div>
+      <div class="legend">Bars show the CPU capacity, and its reserved part.</div>
     </div>
   );
 }
@@ -62,7 +60,7 @@ function Row({ row, largest, isOpen, onToggle }: RowProps) {
   const { total, ratio } = capacityOf(parts, 'cpuMilli');
   const count = parts.reduce((sum, { summary }) => sum + (summary?.nodes ?? 0), 0);
   return (
-    <li class={isCluster ? 'cluster' : undefined}>
+    <li class={`${isCluster ? 'cluster' : ''} ${names.length === 1 ? 'top' : ''}`}>
       <span class="tree-name" style={{ '--depth': names.length - 1 }}>
         {below.length > 0 && (
           <button
