@@ -1,14 +1,29 @@
 /** Chromium for tests of the dashboard. An error in a page fails the test when the browser closes. */
 import { execFileSync } from 'node:child_process';
 import { AxeBuilder } from '@axe-core/playwright';
-import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import {
+  type Browser,
+  type BrowserContextOptions,
+  chromium,
+  type Page,
+  type Request,
+} from 'playwright-core';
+import { until } from './until.ts';
 
 const WAIT_LIMIT_MS = 30_000;
 /** Chromium logs each request that fails. The page handles them. */
 const FAILED_REQUEST = /^Failed to load resource|^WebSocket connection to .* failed/;
+/** The answers to these requests are streams. */
+const ENDLESS = /\/(watch|logs)\?/;
 
-export const WIDE = { width: 1280, height: 800 };
+const WIDE = { width: 1280, height: 900 };
 export const PHONE = { width: 390, height: 844 };
+export const LOOKS = {
+  light: { viewport: WIDE, colorScheme: 'light' },
+  dark: { viewport: WIDE, colorScheme: 'dark' },
+  'phone-light': { viewport: PHONE, colorScheme: 'light' },
+  'phone-dark': { viewport: PHONE, colorScheme: 'dark' },
+} as const;
 
 export class TestBrowser {
   readonly #browser: Browser;
@@ -80,4 +95,52 @@ export async function findAccessibilityProblems(page: Page): Promise<string[]> {
   return violations.flatMap(({ id, nodes }) =>
     nodes.map(({ html, failureSummary }) => `${id}: ${html}: ${failureSummary}`),
   );
+}
+
+/** Loads a view anew, and waits for all that it reads. */
+export async function showView(page: Page, address: string): Promise<void> {
+  const pending = new Set<Request>();
+  const begin = (request: Request) => ENDLESS.test(request.url()) || pending.add(request);
+  const end = (request: Request) => pending.delete(request);
+  const url = new URL(address, page.url());
+  await page.goto('about:blank');
+  page.on('request', begin).on('requestfinished', end).on('requestfailed', end);
+  await page.goto(url.href);
+  await untilConnection(page, 'Live');
+  // An answer can lead to further requests, which start after the next frames.
+  do {
+    await until(
+      'the view has read everything',
+      () => pending.size === 0,
+      WAIT_LIMIT_MS,
+      () => [...pending].map((request) => request.url()).join('\n'),
+    );
+    for (let frame = 0; frame < 5; frame++)
+      await page.evaluate('new Promise(requestAnimationFrame)');
+  } while (pending.size > 0);
+  page.off('request', begin).off('requestfinished', end).off('requestfailed', end);
+}
+
+/** Reloads the overview without a cache, at 10 Mbit/s and 50 ms, until it shows the tree. */
+export async function measureFirstView(page: Page): Promise<{ tookMs: number; bytes: number }> {
+  const session = await page.context().newCDPSession(page);
+  let bytes = 0;
+  session.on('Network.loadingFinished', ({ encodedDataLength }) => {
+    bytes += encodedDataLength;
+  });
+  await session.send('Network.enable');
+  await session.send('Network.setCacheDisabled', { cacheDisabled: true });
+  await session.send('Network.emulateNetworkConditions', {
+    offline: false,
+    latency: 50,
+    downloadThroughput: 10e6 / 8,
+    uploadThroughput: 10e6 / 8,
+  });
+  await page.reload({ waitUntil: 'commit' });
+  const tookMs = await page.evaluate<number>(`new Promise(function look(resolve) {
+    if (document.querySelector('.tree li')) resolve(performance.now());
+    else requestAnimationFrame(() => look(resolve));
+  })`);
+  await session.detach();
+  return { tookMs, bytes };
 }

@@ -1,0 +1,144 @@
+/** The dashboard of the real API over a backend in memory: 10,000 of everything, and HTML as text. */
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { extname, join } from 'node:path';
+import type { Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type ApiRig, startApi } from '../../src/api/testing/api-rig.ts';
+import { ADMIN } from '../../src/api/testing/memory-backend.ts';
+import { must } from '../../src/core/base/assert.ts';
+import { PAGE_PATH } from '../../src/core/model/page.ts';
+import type { Summary } from '../../src/core/model/summary.ts';
+import { goTo, TestBrowser } from '../rig/browser.ts';
+import { ensureBuilt } from '../rig/tendril-process.ts';
+import { until } from '../rig/until.ts';
+
+const COUNT = 10_000;
+const HTML = '<img src=x onerror="throw 1"><b>bold</b>';
+const TYPES: Record<string, string> = {
+  '.js': 'text/javascript',
+  '.css': 'text/css',
+  '': 'text/html',
+};
+
+let rig: ApiRig;
+let server: Server;
+let browser: TestBrowser;
+let page: Page;
+
+beforeAll(async () => {
+  [rig, browser] = await Promise.all([startApi(), TestBrowser.start(), ensureBuilt()]);
+  for (let number = 1; number <= COUNT; number++) {
+    rig.backend.putChild(`n${number}`, 'node', number === 7_777 ? 'lost' : 'ready');
+    Object.assign(must(rig.backend.child(`n${number}`), 'the node'), {
+      summary: summaryOf(number),
+    });
+    rig.backend.putInstance(`web-${number}`, 'web');
+  }
+  // Without a Content-Security-Policy, so that injected HTML would run.
+  server = createServer((request, response) => {
+    const [path, asset = 'index.html'] = PAGE_PATH.exec(request.url ?? '') ?? [];
+    if (path === undefined) return rig.api.handler(request, response);
+    response.setHeader('content-type', TYPES[extname(path)] ?? 'image/svg+xml');
+    void readFile(join(import.meta.dirname, '../../dist/web', asset)).then((bytes) =>
+      response.end(bytes),
+    );
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  page = await browser.open({ server: `http://127.0.0.1:${port}`, token: ADMIN });
+});
+
+afterAll(async () => {
+  server?.close();
+  await Promise.all([browser?.close(), rig?.close()]);
+});
+
+/** A grid over Europe. */
+function summaryOf(number: number): Summary {
+  const total = { cpuMilli: 4_000, memoryBytes: 2 ** 33, diskBytes: 2 ** 36 };
+  const group = {
+    ...{ architecture: 'arm64', runtimes: ['process'], unclearLabels: [], radiusKm: 0 },
+    labels: number === 1 ? { note: HTML } : {},
+    position: { latitude: 42 + (number % 100) / 8, longitude: number / 400 },
+    largest: total,
+    points: [{ free: total, count: 1 }],
+  };
+  return {
+    nodes: 1,
+    total,
+    free: total,
+    load: 0,
+    groups: [group],
+    nodeNames: [],
+    namesComplete: false,
+  };
+}
+
+test('the overview draws few elements for 10,000 nodes, and shows the lost one', async () => {
+  await page.getByRole('link', { name: 'Node n7777 is lost' }).waitFor();
+  const map = page.getByRole('group', { name: 'Map of the nodes' });
+  const lost = map.getByRole('link', { name: 'lost' });
+  await lost.waitFor();
+  expect(await page.locator('*').count()).toBeLessThan(2_000);
+  // Each click zooms in on the nodes of the mark, until the lost node has its own.
+  while ((await lost.getAttribute('aria-label')) !== 'n7777: lost') await lost.press('Enter');
+  await lost.press('Enter');
+  await page.getByText('The node is not connected').waitFor();
+});
+
+test.each([
+  ['nodes', 'n'],
+  ['instances', 'web-'],
+])('the list of 10,000 %s scrolls, sorts and filters by keyboard', async (view, prefix) => {
+  const link = (number: number) =>
+    page.getByRole('link', { name: prefix + number, exact: true }).first();
+  await goTo(page, `#/${view}`);
+  await page.getByText(`10,000 ${view}`).waitFor();
+  expect(await page.getByRole('row').count()).toBeLessThan(100);
+  const rows = page.getByRole('region', { name: `Table of ${view}` });
+  await rows.press('End');
+  await link(COUNT).waitFor();
+  await rows.press('Home');
+  await link(2).waitFor();
+  for (const key of ['Tab', 'Enter', 'Enter']) await page.keyboard.press(key);
+  await link(COUNT).waitFor();
+  await page.keyboard.type(`/${prefix}4321`);
+  await page.getByText(`1 of 10,000 ${view}`).waitFor();
+  await link(4_321).waitFor();
+});
+
+test('a hidden tab has no watch, and catches up when it is shown', async () => {
+  const setHidden = (value: boolean) =>
+    page.evaluate(`Object.defineProperty(document, 'hidden', { value: ${value}, configurable: true });
+      document.dispatchEvent(new Event('visibilitychange'))`);
+  await goTo(page, '#/events');
+  await setHidden(true);
+  await until('the watch has ended', () => rig.backend.listeners === 0, 10_000);
+  rig.backend.putEvent('happened meanwhile');
+  await setHidden(false);
+  await page.getByText('happened meanwhile').waitFor();
+});
+
+test('DB3: HTML in names, labels, events and addresses stays text', async () => {
+  rig.backend.putChild(HTML, 'node', 'lost');
+  rig.backend.putInstance(HTML, HTML);
+  rig.backend.putEvent(HTML, `service/${HTML}`);
+  const named = encodeURIComponent(HTML);
+  const views = [
+    ['', 'root'],
+    ['nodes', 'Nodes'],
+    ['nodes/n1', 'n1'],
+    [`instances/${named}`, HTML],
+    ['events', 'Events'],
+    [`@${named}`, 'No connection'],
+  ] as const;
+  for (const [address, name] of views) {
+    await goTo(page, `#/${address}`);
+    await page.getByRole('heading', { level: 1, name }).waitFor();
+    await page.getByText(HTML).first().waitFor();
+    expect(await page.locator('img, b').count(), address).toBe(0);
+  }
+});

@@ -1,0 +1,102 @@
+/** A deployment with something to show in each view of the dashboard. */
+import { join } from 'node:path';
+import { must } from '../../src/core/base/assert.ts';
+import type { RunView } from '../../src/core/model/run-view.ts';
+import { type Deployment, startDeployment } from './deployment.ts';
+import { freePort } from './free-port.ts';
+
+const POSITIONS: Readonly<Record<string, string>> = {
+  garching: '48.2489,11.651',
+  potsdam: '52.3906,13.0645',
+  milan: '45.4642,9.19',
+  paris: '48.8566,2.3522',
+};
+
+const TOPOLOGY = `
+apiVersion: tendril/v1
+kind: Topology
+metadata: { name: festival }
+spec:
+  regions: { north: { stage: { select: os=linux, count: 2 } } }
+`;
+
+export interface Showcase {
+  readonly site: Deployment;
+  /** The address of each view, by the name of its screenshots. */
+  readonly views: Readonly<Record<string, string>>;
+}
+
+export async function startShowcase(): Promise<Showcase> {
+  const site = await startDeployment({
+    clusters: { garching: 2, potsdam: 1 },
+    flags: (name) => {
+      const position = POSITIONS[name.replace(/-\d+$/, '')];
+      return position && name.includes('-') ? ['--position', position] : [];
+    },
+  });
+  try {
+    return { site, views: await fill(site) };
+  } catch (error) {
+    await site.abandon();
+    throw error;
+  }
+}
+
+async function fill(site: Deployment): Promise<Showcase['views']> {
+  const run = async (input: string, ...words: string[]): Promise<void> => {
+    const { exitCode, stderr } = await site.cliWithInput(input, '--context', 'root', ...words);
+    if (exitCode !== 0) throw new Error(`tendril ${words.join(' ')}: ${stderr}`);
+  };
+  await Promise.all([
+    site.addNode('paris-1', 'root', ['--label', 'site=office']),
+    ...['milan-1', 'milan-2'].map((name) => site.addNode(name, 'root', [], 'free')),
+  ]);
+  const resources = { cpu: 0.25, memory: '128Mi' };
+  const command = ['sh', '-c', 'exec python3 -m http.server $PORT --bind 127.0.0.1'];
+  await site.apply('root', 'web', { command, replicas: 4, resources, ports: [{ name: 'http' }] });
+  await site.apply('root', 'trainer', { replicas: 7, resources: { cpu: 0.5, memory: '1200Mi' } });
+  await site.apply('root', 'game', {
+    command,
+    resources,
+    ports: [{ hostPort: await freePort() }],
+    selfOrganising: { min: 1, max: 3 },
+  });
+  await run('', 'apply', '-f', join(import.meta.dirname, '../../examples/backup.yaml'));
+  await run('', 'task', 'submit', 'backup', '-p', 'FOLDER=/etc/apt', '--follow');
+  await run(TOPOLOGY, 'apply', '-f', '-');
+  const instances = await site.running('root', 'web', 4);
+  await site.until(
+    'the micro cloud is formed',
+    async () =>
+      (await site.api('root').clusters()).filter(({ state }) => state === 'ready').length === 3,
+    60_000,
+  );
+  const {
+    items: [submitted],
+  } = (await site.api('root').transport.json('GET', '/v1/runs')) as { items: RunView[] };
+  const [decision] = await site.api('root').decisions(1, 0);
+  return {
+    overview: '#/',
+    cluster: '#/@garching',
+    nodes: '#/nodes',
+    node: '#/@garching/nodes/garching-1',
+    instance: `#/instances/${
+      must(
+        instances.find(({ node }) => node !== 'garching/garching-2'),
+        'an instance',
+      ).id
+    }`,
+    services: '#/services',
+    service: '#/services/web',
+    'not-placed': '#/services/trainer',
+    'self-organising': '#/services/game',
+    tasks: '#/tasks',
+    task: '#/tasks/backup',
+    run: `#/runs/${must(submitted, 'a run').id}`,
+    'micro-clouds': '#/micro-clouds',
+    'micro-cloud': '#/micro-clouds/festival',
+    decisions: '#/decisions',
+    decision: `#/decisions/${must(decision, 'a decision').number}`,
+    events: '#/events',
+  };
+}

@@ -1,0 +1,13 @@
+import { expect, test } from 'vitest';
+import { EventParser } from './server-sent-events.ts';
+
+test('events arrive whole, wherever the stream is cut', () => {
+  const text = 'event: put\ndata: {"name":"a\u2028b"}\n\n:\n\nid: 3\nevent: synced\ndata: {}\n\n';
+  for (let cut = 0; cut <= text.length; cut++) {
+    const parser = new EventParser();
+    expect([...parser.push(text.slice(0, cut)), ...parser.push(text.slice(cut))]).toEqual([
+      { event: 'put', data: { name: 'a\u2028b' } },
+      { event: 'synced', data: {} },
+    ]);
+  }
+});

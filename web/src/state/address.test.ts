@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest';
+import { formatAddress, parseAddress } from './address.ts';
+
+test.each([
+  [{ clusters: [], view: '', name: '' }, '#/'],
+  [{ clusters: ['eu', 'munich'], view: '', name: '' }, '#/@eu/@munich'],
+  [{ clusters: ['eu'], view: 'services', name: 'parent:web-3' }, '#/@eu/services/parent%3Aweb-3'],
+  [{ clusters: [], view: 'nodes', name: '@a/b' }, '#/nodes/%40a%2Fb'],
+])('%j is %s', (address, fragment) => {
+  expect(formatAddress(address)).toBe(fragment);
+  expect(parseAddress(fragment)).toEqual(address);
+});
+
+test('an address from a stranger leads to no other path of the API', () => {
+  expect(parseAddress('#/@%2e%2e/nodes/..')).toEqual({ clusters: ['-'], view: 'nodes', name: '-' });
+  expect(parseAddress('#/nodes/%').name).toBe('%');
+});
