@@ -36,6 +36,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./everywhere.ts')).everywhere,
   },
   {
+    name: 'dashboard',
+    summary: 'time until the dashboard shows its first view over a slow link',
+    load: async () => (await import('./dashboard.ts')).dashboard,
+  },
+  {
     name: 'cities',
     summary: "VineIO's experiment in three cities: slow users, an overloaded machine, silence",
     load: async () => (await import('./cities.ts')).cities,

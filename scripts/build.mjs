@@ -32,6 +32,7 @@ const programs = [
   { name: 'bench', entry: 'bench/main.ts' },
   { name: 'sim', entry: 'scripts/sim.ts' },
   { name: 'fuzz', entry: 'scripts/fuzz.ts' },
+  { name: 'screenshots', entry: 'scripts/screenshots.ts' },
 ];
 
 /** Inputs of every program, besides its own sources. */
@@ -47,6 +48,8 @@ const external = [
   'koffi',
   'bufferutil', // ws uses these two only if they are installed
   'utf-8-validate',
+  'playwright-core', // these two read files of their own
+  '@axe-core/playwright',
   'esbuild', // benchmarks build a program of test/rig
 ];
 
