@@ -39,7 +39,7 @@ export const SERVICE_FIELDS: OtherFields = {
     profiles: 'there are no profiles: move the service to a file of its own, or leave out profiles',
     privileged: NO_RIGHTS,
     device_cgroup_rules: NO_RIGHTS,
-    gpus: NO_RIGHTS,
+    gpus: 'use resources.devices in a manifest of Tendril (docs/devices.md)',
     group_add: NO_RIGHTS,
     use_api_socket: NO_RIGHTS,
     read_only: NO_CONFINEMENT,

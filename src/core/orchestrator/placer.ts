@@ -14,11 +14,11 @@ import { NO_ROOM } from '../model/messages.ts';
 import type { PlacementPolicyName, ServiceSpec } from '../model/service.ts';
 import type { Summary } from '../model/summary.ts';
 import type { RefusalView } from '../model/views.ts';
-import { lacksRoom } from '../placement/explain.ts';
 import { evaluate } from '../placement/filter.ts';
 import { POLICIES } from '../placement/policies.ts';
 import { type RankedChoice, Ranking } from '../placement/ranking.ts';
-import { type Candidate, needsNoMore } from '../placement/requirement.ts';
+import { fitsInClusterAfterEnd } from '../placement/replacing.ts';
+import type { Candidate } from '../placement/requirement.ts';
 import { checkSatisfiable } from '../placement/satisfiable.ts';
 import { refusalsOf } from '../placement/scoring.ts';
 import { Candidates } from './candidates.ts';
@@ -210,7 +210,6 @@ export class Placer {
   /**
    * Whether the successor would fit on the child of `old` if `old` were stopped. A node is only
    * assigned what fits its report. If it has refused the successor, stopping `old` would not help.
-   * A cluster does not say on which node `old` runs, so there the successor must not need more.
    */
   fitsInPlaceOf(successor: InstanceRecord, old: InstanceRecord): boolean {
     const candidate = old.child === null ? undefined : this.#candidates.get(old.child);
@@ -222,8 +221,10 @@ export class Placer {
     const spec = this.#state.specOf(successor);
     const oldSpec = this.#state.specOf(old);
     const { demand } = this.#demands.of(spec);
-    if (candidate.kind === 'cluster')
-      return needsNoMore(spec, oldSpec) && (refusal !== undefined || lacksRoom(demand, candidate));
+    if (candidate.kind === 'cluster') {
+      const wasRefused = refusal !== undefined;
+      return fitsInClusterAfterEnd({ before: oldSpec, after: spec, demand, wasRefused }, candidate);
+    }
     const { hostPorts } = this.#demands.of(oldSpec).demand;
     const usedHostPorts = new Set(
       [...(candidate.usedHostPorts ?? [])].filter((port) => !hostPorts.includes(port)),

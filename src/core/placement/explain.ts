@@ -28,11 +28,6 @@ export function isLackOfRoom({ kind }: Pick<RefusalView, 'kind'>): boolean {
   return kind === 'resources' || kind === 'devices' || kind === 'host_port';
 }
 
-export function lacksRoom(demand: Demand, candidate: Candidate): boolean {
-  const refusal = explain(demand, candidate);
-  return refusal !== null && isLackOfRoom(refusal);
-}
-
 function refusalBy(
   demand: Demand,
   candidate: Candidate,
