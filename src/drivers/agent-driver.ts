@@ -90,7 +90,7 @@ export class AgentDriver {
 
   /** `address`: where this node's instances can be reached. */
   constructor(components: AgentDriverComponents, init: AgentInit, address: () => string) {
-    const { clock, hostPorts, logger, removedOutputs, secrets, startNotes, store } = components;
+    const { clock, hostPorts, logger, secrets, startNotes, store } = components;
     const output = new OutputReader(clock, (id) =>
       this.#secrets.valuesOf(this.core.assignmentsOf(id)),
     );
@@ -116,11 +116,7 @@ export class AgentDriver {
       ...{ ...components.services, hostPorts, logger, rules: components.networkRules, store },
       hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
     });
-    this.#devices = new NodeDevices({
-      ...{ logger, store, machine: components.devices },
-      changed: (devices) => this.#handle({ type: 'devicesChanged', devices }),
-      lost: (id, reason) => this.#handle({ type: 'deviceLost', id, reason }),
-    });
+    this.#devices = this.#createDevices();
     const complete = assignmentCompleter(this.#labels, this.#secrets, (assignment) => ({
       ...this.#networks.variablesOf(assignment.id),
       ...this.#devices.variablesOf(assignment),
@@ -131,25 +127,7 @@ export class AgentDriver {
       outputs: () => this.tasks.outputs,
     });
     this.#objects = new ObjectSockets(components.objects, this.artifacts);
-    this.#runner = new InstanceRunner({
-      networks: this.#networks,
-      objects: this.#objects,
-      volumes: components.volumes,
-      devices: this.#devices,
-      isParentConnected: () => this.parentConnected,
-      artifacts: this.artifacts,
-      clock,
-      logger,
-      hostPorts,
-      address,
-      runtimes: this.#runtimes,
-      starts: this.#starts,
-      retries: this.#retries,
-      complete,
-      secrets: this.#secrets,
-      output,
-      removedOutputs,
-    });
+    this.#runner = this.#createRunner(output, address);
     this.#health = new HealthChecker({ ...components, runtimes: this.#runtimes, complete, output });
     this.#usage = new UsageMeter({ ...components, runtimes: this.#runtimes });
     this.#readings = new NodeReadings({ ...components, runtimes: this.#runtimes, core: this.core });
@@ -225,6 +203,38 @@ export class AgentDriver {
     );
     if (user) throw new CodedError('conflict', `volume ${owner}/${name} is used by ${user.id}`);
     await this.#components.volumes.remove(owner, name);
+  }
+
+  #createDevices(): NodeDevices {
+    const { devices: machine, logger, store } = this.#components;
+    return new NodeDevices({
+      ...{ logger, machine, store },
+      changed: (devices) => this.#handle({ type: 'devicesChanged', devices }),
+      lost: (id, reason) => this.#handle({ type: 'deviceLost', id, reason }),
+    });
+  }
+
+  #createRunner(output: OutputReader, address: () => string): InstanceRunner {
+    const { clock, hostPorts, logger, removedOutputs, volumes } = this.#components;
+    return new InstanceRunner({
+      networks: this.#networks,
+      objects: this.#objects,
+      volumes,
+      devices: this.#devices,
+      isParentConnected: () => this.parentConnected,
+      artifacts: this.artifacts,
+      clock,
+      logger,
+      hostPorts,
+      address,
+      runtimes: this.#runtimes,
+      starts: this.#starts,
+      retries: this.#retries,
+      complete: this.complete,
+      secrets: this.#secrets,
+      output,
+      removedOutputs,
+    });
   }
 
   #createParentLink(): ParentLink {

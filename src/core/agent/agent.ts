@@ -141,7 +141,6 @@ export class Agent {
   }
 
   #handle(input: AgentInput, nowMs: number): void {
-    const lifecycle = this.#lifecycle;
     switch (input.type) {
       case 'restored':
         this.#restore(input, nowMs);
@@ -149,44 +148,13 @@ export class Agent {
       case 'assignmentsSaved':
         this.#desired.saveFinished(input.epoch, input.version, nowMs);
         return;
-      case 'instanceStarted':
-        lifecycle.started(input, nowMs);
-        return;
-      case 'instanceStartProgressed':
-        lifecycle.startProgressed(input.id, input.step, nowMs);
-        return;
-      case 'instanceStartFailed':
-        lifecycle.startFailed(input.id, input.reason, input.isNodeUnable, nowMs);
-        return;
-      case 'healthChecked':
-        lifecycle.healthChecked(input, nowMs);
-        return;
-      case 'filesChanged':
-        lifecycle.filesChanged(input.id);
-        return;
-      case 'migrationProgressed':
-      case 'migrationEnded':
-        lifecycle.migrationChanged(input, nowMs);
-        return;
-      case 'instanceExited':
-        lifecycle.exited(input.id, input.exitCode, input.reason, nowMs);
-        return;
-      case 'instanceStopped':
-        lifecycle.stopped(input.id, nowMs);
-        return;
-      case 'instanceRemoved':
-        lifecycle.removed(input.id, nowMs);
-        return;
       case 'runtimeAppeared':
         this.#resources.addRuntime(input.runtime);
         for (const recovered of input.found)
-          if (!this.#instances.has(recovered.id)) lifecycle.removeStray(recovered);
+          if (!this.#instances.has(recovered.id)) this.#lifecycle.removeStray(recovered);
         return;
       case 'devicesChanged':
         this.#resources.devicesChanged(input.devices);
-        return;
-      case 'deviceLost':
-        lifecycle.deviceLost(input.id, input.reason);
         return;
       case 'usageMeasured':
         this.#usage.measured(input, nowMs);
@@ -218,6 +186,45 @@ export class Agent {
         this.#parent.linkClosed();
         return;
       case 'timePassed':
+        return;
+      default:
+        this.#handleInstanceInput(input, nowMs);
+    }
+  }
+
+  #handleInstanceInput(input: Extract<AgentInput, { id: string }>, nowMs: number): void {
+    const lifecycle = this.#lifecycle;
+    switch (input.type) {
+      case 'instanceStarted':
+        lifecycle.started(input, nowMs);
+        return;
+      case 'instanceStartProgressed':
+        lifecycle.startProgressed(input.id, input.step, nowMs);
+        return;
+      case 'instanceStartFailed':
+        lifecycle.startFailed(input.id, input.reason, input.isNodeUnable, nowMs);
+        return;
+      case 'healthChecked':
+        lifecycle.healthChecked(input, nowMs);
+        return;
+      case 'filesChanged':
+        lifecycle.filesChanged(input.id);
+        return;
+      case 'migrationProgressed':
+      case 'migrationEnded':
+        lifecycle.migrationChanged(input, nowMs);
+        return;
+      case 'instanceExited':
+        lifecycle.exited(input.id, input.exitCode, input.reason, nowMs);
+        return;
+      case 'instanceStopped':
+        lifecycle.stopped(input.id, nowMs);
+        return;
+      case 'instanceRemoved':
+        lifecycle.removed(input.id, nowMs);
+        return;
+      case 'deviceLost':
+        lifecycle.deviceLost(input.id, input.reason);
         return;
       default:
         unreachable(input);

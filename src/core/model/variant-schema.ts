@@ -1,6 +1,6 @@
 /**
- * The schema of `variants` (ADR 0039). A variant has the fields of its runtime, and this schema does
- * not repeat them: together with the shared fields, a variant has to pass the schema of a plain spec.
+ * The schema of `variants` (ADR 0039). A variant has the fields of its runtime, which this schema
+ * does not repeat: together with the shared fields, it has to pass the schema of a plain spec.
  */
 import * as z from 'zod/mini';
 import { limits } from '../base/limits.ts';

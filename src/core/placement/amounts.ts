@@ -29,8 +29,8 @@ export function lacking(
 }
 
 /**
- * Says which device is short: `has no free camera`. Null: some node has enough of each kind. `room`:
- * as for `lacking`. `all`: the resources of the same nodes when they are idle.
+ * Says which device is short: `has no free device camera`. Null: no single kind is. `room`: as
+ * for `lacking`. `all`: the resources of the same nodes when they are idle.
  */
 export function lackingDevice(
   need: ResourceVector,
