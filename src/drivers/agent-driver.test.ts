@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { until } from '../../test/rig/until.ts';
 import { serviceSpecSchema } from '../core/model/service.ts';
 import type { RuntimeListener } from '../ports/runtime.ts';
 import type { Uplink } from '../ports/uplink.ts';
@@ -86,4 +87,19 @@ test('the reason of a failure has no secret of the instance', async () => {
   const reason = () => driver.core.reports.get('web-1')?.reason;
   await expect.poll(reason).toContain('exited: "no login at db:***@host"');
   await driver.close();
+});
+
+test('without a parent, an instance waits for its device instead of being refused', async () => {
+  const resources = { devices: { camera: 1 } };
+  const spec = serviceSpecSchema.parse({ runtime: 'process', command: ['film'], resources });
+  const driver = testDriver([{ id: 'web-1', service: 'web', spec }], {
+    runtimes: [testRuntime({})],
+  });
+  await driver.start();
+  try {
+    await until('it is tried again', () => !!driver.core.reports.get('web-1')?.restarts, 10_000);
+    expect(driver.core.reports.get('web-1')?.lastFailure?.reason).toContain('lacks a free device');
+  } finally {
+    await driver.close();
+  }
 });
