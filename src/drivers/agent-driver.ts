@@ -114,6 +114,7 @@ export class AgentDriver {
     this.#labels = new NodeLabels({ store, retries: this.#retries }, init);
     this.#networks = new InstanceNetworks({
       ...{ ...components.services, hostPorts, logger, rules: components.networkRules, store },
+      clock,
       hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
     });
     this.#devices = this.#createDevices();

@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../adapters/memory/clock.ts';
 import { MemoryDisk } from '../adapters/memory/disk.ts';
 import { MemoryStore } from '../adapters/memory/store.ts';
 import { systemClock } from '../adapters/system-clock/clock.ts';
@@ -12,15 +13,22 @@ const GATEWAY = '172.17.0.1';
 const disk = () => new MemoryDisk(systemClock);
 
 /** A node after its start, and what it does on its machine. */
-async function startNode(on: MemoryDisk, obstacle: string | null = null) {
+async function startNode(
+  on: MemoryDisk,
+  obstacle: string | null = null,
+  taken = new Set<number>(),
+) {
+  const clock = new VirtualClock(0);
   const listening: string[] = [];
   let rules: readonly InstanceRules[] = [];
   let port = 5000;
   const networks = new InstanceNetworks({
+    clock,
     connect: () => Promise.reject(new Error('no instance connects')),
     forget: () => undefined,
     readRemoteUsers: async () => new Map(),
     listen: async (place) => {
+      if (taken.has(place.port)) throw new Error('EADDRINUSE');
       listening.push(`${place.host}:${place.port}`);
       return { close: () => undefined };
     },
@@ -37,7 +45,7 @@ async function startNode(on: MemoryDisk, obstacle: string | null = null) {
     hostAddress: async (runtime) => (runtime === 'container' ? GATEWAY : null),
   });
   await networks.restore();
-  return { networks, listening, rules: () => rules };
+  return { clock, networks, listening, rules: () => rules };
 }
 
 const uses = [{ service: 'order-db' }];
@@ -73,6 +81,29 @@ it('gives each instance an address for each used service, also after a restart',
   });
   for (const id of ['p-1', 'c-1']) await second.networks.remove(id);
   expect(second.rules()).toEqual([]);
+});
+
+it('opens a port that was taken during a restart as soon as it is free', async () => {
+  const machine = disk();
+  const first = await startNode(machine);
+  await (await first.networks.open(ofProcess, { http: 80 })).network?.admit({ uid: 7 });
+  await first.networks.open(ofContainer, {});
+  const taken = new Set([5000, 5001]);
+  // The removal of another instance saves all places, also the taken ones.
+  const second = await startNode(machine, null, taken);
+  await second.networks.remove('c-1');
+  second.clock.advance(5_000);
+
+  const { clock, listening, rules } = await startNode(machine, null, taken);
+  clock.advance(5_000);
+  expect(rules()).toMatchObject([{ services: [] }]);
+  taken.clear();
+  await vi.waitUntil(() => {
+    clock.advance(5_000);
+    return rules()[0]?.services.length === 1;
+  });
+  expect(listening).toEqual(['127.77.19.136:5000']);
+  expect(rules()).toEqual(first.rules());
 });
 
 it('forgets an instance at the next attempt if the disk is full', async () => {

@@ -13,6 +13,7 @@ import { parseJson } from '../core/base/parse-json.ts';
 import { hasOwnNetwork } from '../core/model/container.ts';
 import type { Assignment } from '../core/model/messages.ts';
 import type { PlainSpec, RuntimeName } from '../core/model/service.ts';
+import type { Clock } from '../ports/clock.ts';
 import type { HostPorts } from '../ports/host-ports.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { InstanceRules, NetworkRules } from '../ports/network-rules.ts';
@@ -38,6 +39,7 @@ const rulesSchema = z.object({
 const storedSchema = z.record(z.string(), rulesSchema);
 
 export interface InstanceNetworksComponents extends ServiceProxySupport {
+  readonly clock: Clock;
   readonly hostPorts: HostPorts;
   readonly logger: Logger;
   readonly rules: NetworkRules;
@@ -63,16 +65,20 @@ export class InstanceNetworks {
 
   constructor(components: InstanceNetworksComponents) {
     this.#components = components;
-    this.#services = new ServiceProxy(components);
+    this.#services = new ServiceProxy({ ...components, onReopened: () => void this.#renewRules() });
   }
 
   async restore(): Promise<void> {
-    const { logger, store } = this.#components;
+    const { store } = this.#components;
     await this.#services.restore();
     const content = await store.read(DOCUMENT);
     const stored = storedSchema.safeParse(content && parseJson(new TextDecoder().decode(content)));
     for (const [id, rules] of Object.entries(stored.data ?? {})) this.#instances.set(id, rules);
-    // After a reboot there are none.
+    await this.#renewRules(); // after a reboot there are none
+  }
+
+  async #renewRules(): Promise<void> {
+    const { logger } = this.#components;
     if (this.#instances.size > 0)
       await this.#writeRules().catch((error: unknown) =>
         logger.warn({ problem: String(error) }, 'instances may not reach the services they use'),

@@ -10,10 +10,13 @@ import { CodedError } from '../core/model/errors.ts';
 import type { Assignment } from '../core/model/messages.ts';
 import type { UserConnections } from '../core/model/self-organising.ts';
 import type { PortProtocol } from '../core/model/service.ts';
+import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { Store } from '../ports/store.ts';
 
 const DOCUMENT = 'used-services.json';
+/** The pause before a port that another program has taken is tried again. */
+const RETRY_MS = 5_000;
 const placeSchema = z.object({
   /** The instance connects to it. */
   address: z.string(),
@@ -42,12 +45,17 @@ export interface ServiceProxySupport {
 }
 
 export interface ServiceProxyComponents extends ServiceProxySupport {
+  readonly clock: Clock;
   readonly logger: Logger;
   readonly store: Store;
+  /** A port that was taken is open again, so `placesOf` has changed. */
+  readonly onReopened: () => void;
 }
 
 interface ServiceListener {
   readonly place: ServicePlace;
+  /** False while another program has the port. */
+  readonly isOpen: boolean;
   close(): void;
 }
 
@@ -67,12 +75,13 @@ export class ServiceProxy {
     const stored = storedSchema.safeParse(content && parseJson(new TextDecoder().decode(content)));
     for (const [instance, places] of Object.entries(stored.data ?? {}))
       for (const [service, place] of Object.entries(places))
-        await this.#listen(instance, service, place).catch((error: unknown) =>
+        await this.#listen(instance, service, place).catch((error: unknown) => {
           this.#components.logger.warn(
             { instance, service, ...place, problem: String(error) },
-            'the instance cannot reach a service, because another program has its port',
-          ),
-        );
+            'the instance cannot reach a service while another program has its port',
+          );
+          this.#listenLater(instance, service, place);
+        });
   }
 
   /** Listens for an instance that starts. */
@@ -80,15 +89,15 @@ export class ServiceProxy {
     { id, spec: { uses } }: Assignment,
     choosePlace: () => Promise<ServicePlace>,
   ): Promise<void> {
-    const missing = uses.filter(({ service }) => !this.#listeners.get(id)?.has(service));
+    const missing = uses.filter(({ service }) => !this.#listeners.get(id)?.get(service)?.isOpen);
     for (const { service } of missing) await this.#listen(id, service, await choosePlace());
     if (missing.length > 0) await this.#save();
   }
 
-  /** By service. */
+  /** By service. Without taken ports, so that no rule leads the instance to another program. */
   placesOf(instance: string): ReadonlyMap<string, ServicePlace> {
-    const listeners = this.#listeners.get(instance) ?? [];
-    return new Map([...listeners].map(([service, { place }]) => [service, place]));
+    const open = [...(this.#listeners.get(instance) ?? [])].filter(([, { isOpen }]) => isOpen);
+    return new Map(open.map(([service, { place }]) => [service, place]));
   }
 
   /** If it fails, it has to be repeated. */
@@ -110,6 +119,41 @@ export class ServiceProxy {
   }
 
   async #listen(instance: string, service: string, place: ServicePlace): Promise<void> {
+    this.#keep(instance, service, await this.#openPort(instance, service, place));
+  }
+
+  /** A running instance knows only this port, so it is tried until it is free. */
+  #listenLater(instance: string, service: string, place: ServicePlace): void {
+    let isWanted = true;
+    const retry = async () => {
+      const listener = await this.#openPort(instance, service, place).catch(() => null);
+      if (!isWanted) listener?.close();
+      else if (listener === null) this.#listenLater(instance, service, place);
+      else {
+        this.#keep(instance, service, listener);
+        this.#components.onReopened();
+      }
+    };
+    const cancel = this.#components.clock.startTimer(RETRY_MS, () => void retry());
+    const close = () => {
+      isWanted = false;
+      cancel();
+    };
+    this.#keep(instance, service, { place, isOpen: false, close });
+  }
+
+  #keep(instance: string, service: string, listener: ServiceListener): void {
+    const listeners = this.#listeners.get(instance) ?? new Map<string, ServiceListener>();
+    this.#listeners.set(instance, listeners);
+    listeners.get(service)?.close();
+    listeners.set(service, listener);
+  }
+
+  async #openPort(
+    instance: string,
+    service: string,
+    place: ServicePlace,
+  ): Promise<ServiceListener> {
     const { join, listen, connect, logger } = this.#components;
     let open = 0;
     const listener = await listen(place, (connection, protocol) => {
@@ -132,15 +176,14 @@ export class ServiceProxy {
         },
       );
     });
-    const listeners = this.#listeners.get(instance) ?? new Map<string, ServiceListener>();
-    this.#listeners.set(instance, listeners);
-    listeners.set(service, { place, close: () => listener.close() });
+    return { place, isOpen: true, close: () => listener.close() };
   }
 
   async #save(): Promise<void> {
-    const stored = [...this.#listeners].flatMap(([instance, { size }]) =>
-      size === 0 ? [] : [[instance, Object.fromEntries(this.placesOf(instance))]],
-    );
+    const stored = [...this.#listeners].flatMap(([instance, listeners]) => {
+      const places = [...listeners].map(([service, { place }]) => [service, place]);
+      return places.length === 0 ? [] : [[instance, Object.fromEntries(places)]];
+    });
     const text = JSON.stringify(Object.fromEntries(stored));
     await this.#components.store.write(DOCUMENT, new TextEncoder().encode(text));
   }
