@@ -3,6 +3,7 @@ import { duplexPair } from 'node:stream';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { VirtualClock } from '../adapters/memory/clock.ts';
 import { type StreamRequest, serveTunnel, Tunnel } from '../adapters/streams/tunnel.ts';
+import { limits } from '../core/base/limits.ts';
 import { INSTANCE, SERVICE, type ServiceTarget, TARGET } from '../core/model/connections.ts';
 import { ALONE } from '../core/model/leadership.ts';
 import { reportOf, TestOrchestrator, web } from '../core/orchestrator/testing/site.ts';
@@ -14,6 +15,7 @@ import { ReplicaEvents } from './replica-events.ts';
 const ABOVE_DB: ServiceTarget = { id: '../db-1', isHere: false };
 
 let site: TestOrchestrator;
+let relay: Relay;
 let clock: VirtualClock;
 let events: ReplicaEvents;
 /** Streams that the relay has opened to the parent. */
@@ -32,7 +34,7 @@ beforeEach(() => {
   clock = new VirtualClock(site.nowMs);
   events = new ReplicaEvents();
   asked = [];
-  const relay = new Relay({
+  relay = new Relay({
     ...{ clock, core: site.core, events },
     driver: { watch: () => () => undefined },
     group: { dialUrl: () => '', replicaNamed: () => null },
@@ -80,6 +82,20 @@ test('a replica that stops leading ends the tunnels of children', async () => {
   site.step({ type: 'leadershipChanged', leadership: { ...ALONE, leads: false } });
   events.emit('groupChanged');
   await vi.waitUntil(() => tunnel.isClosed);
+});
+
+test('a member that opens too many tunnels loses its oldest ones, and no other member does', async () => {
+  const opened = Array.from({ length: limits.memberTunnels + 2 }, () => {
+    const ends = [duplexPair()[1], duplexPair()[1]] as const;
+    relay.serveChild('n2', ends[0]);
+    relay.serveReplica('key', ends[1]);
+    return ends;
+  });
+  expect(opened.map((ends) => ends.filter(({ destroyed }) => destroyed).length)).toEqual([
+    ...[2, 2],
+    ...Array.from({ length: limits.memberTunnels }, () => 0),
+  ]);
+  expect(await list('queue')).toHaveLength(1);
 });
 
 test('a new leader lists no instances before its nodes have connected', async () => {

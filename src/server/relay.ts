@@ -89,6 +89,8 @@ export class Relay implements Subsystem {
   readonly #toParent: KeptTunnel;
   /** For each tunnel from a child or the parent, the function that ends it. */
   readonly #endServed = new Map<Duplex, () => void>();
+  /** The tunnels that each child and each replica has opened, the oldest first. */
+  readonly #memberTunnels = new Map<string, Set<Duplex>>();
   /** What the parent has listed, by the instance that uses a service. */
   readonly #parentTargets = new Map<string, ParentTargets>();
 
@@ -108,6 +110,7 @@ export class Relay implements Subsystem {
   }
 
   serveChild(child: string, connection: Duplex): void {
+    this.#limitTunnels(`child ${child}`, connection);
     const end = serveTunnel(connection, (request) => {
       const [instance, service = '', target] = [INSTANCE, SERVICE, TARGET].map((name) =>
         textOf(request.headers[name]),
@@ -126,6 +129,7 @@ export class Relay implements Subsystem {
 
   /** Serves a replica with this key, which connects the users of published ports. */
   serveReplica(key: string, connection: Duplex): void {
+    this.#limitTunnels(`replica ${key}`, connection);
     serveTunnel(connection, (request) =>
       this.#serveUser(request, key, () =>
         this.#context().published.findHere(textOf(request.headers[SERVICE]) ?? ''),
@@ -156,6 +160,19 @@ export class Relay implements Subsystem {
   stop(): void {
     this.#toParent.close();
     for (const tunnel of this.#toChildren.values()) tunnel.close();
+  }
+
+  /** The newest tunnel stays: after a broken link, the older ones may be dead without a sign. */
+  #limitTunnels(member: string, connection: Duplex): void {
+    const open = this.#memberTunnels.get(member) ?? new Set<Duplex>();
+    this.#memberTunnels.set(member, open.add(connection));
+    connection.once('close', () => {
+      if (open.delete(connection) && open.size === 0) this.#memberTunnels.delete(member);
+    });
+    const [oldest] = open;
+    if (!oldest || open.size <= limits.memberTunnels) return;
+    open.delete(oldest);
+    oldest.destroy();
   }
 
   #noteServed(connection: Duplex, end: () => void): void {

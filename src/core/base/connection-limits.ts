@@ -6,6 +6,11 @@ export const connectionLimits = {
   usedServiceNames: 16,
   /** Instances of one service at one site that other sites use. Protects the size of reports. */
   listedCopies: 32,
+  /**
+   * Tunnels that one child or replica has open to an orchestrator. Protects its memory. A member
+   * needs one, and more only while earlier ones end. Above it, the oldest tunnel is closed.
+   */
+  memberTunnels: 8,
   /** Connections over one tunnel at the same time. Protects the memory of both ends. */
   tunnelStreams: 10_000,
   /**
