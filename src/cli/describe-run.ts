@@ -13,7 +13,7 @@ export function describeRun(run: RunView, { nowMs, paint }: CellContext): string
   const { createdAtMs, endedAtMs, id, name, parts, state } = run;
   const tookMs = (endedAtMs ?? nowMs) - createdAtMs;
   const rows = parts.map((part) => [
-    part.node,
+    printable(part.node),
     paint[toneOf(part.state)](part.state),
     part.exitCode === null ? '' : String(part.exitCode),
     part.ranMs === null ? '' : formatSeconds(part.ranMs),

@@ -86,7 +86,7 @@ function showParts(shell: Shell, { parts }: RunView): void {
   for (const { node, output, reason, state } of parts) {
     const text = output === '' && state !== 'SUCCEEDED' ? `${state}: ${reason}` : output;
     for (const line of text.replace(/\n$/, '').split('\n'))
-      shell.stdout.write(`${node.padEnd(width)} | ${printable(line)}\n`);
+      shell.stdout.write(printable(`${node.padEnd(width)} | ${line}\n`));
   }
 }
 

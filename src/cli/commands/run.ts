@@ -9,7 +9,7 @@ import { addExamples, durationOption, selectorOption, wholeNumber } from '../opt
 import { newRunId, setOption } from '../run-options.ts';
 import { endAs, showRun } from '../run-output.ts';
 import { programOf, type RunProgram } from '../run-program.ts';
-import type { Shell } from '../shell.ts';
+import { printable, type Shell } from '../shell.ts';
 
 interface RunFlags {
   readonly on?: string;
@@ -105,6 +105,6 @@ function parallel(text: string): RunFlags['parallel'] {
 async function cancel(shell: Shell, called: Command, id: string): Promise<void> {
   const interrupted = new AbortController().signal;
   await withClient({ ...shell, interrupted }, called, (client) => client.runs.cancel(id)).catch(
-    (error: Error) => void shell.stderr.write(`warning: ${id} may run on: ${error.message}\n`),
+    (error: Error) => void shell.stderr.write(`warning: ${id} may run on: ${printable(error.message)}\n`),
   );
 }

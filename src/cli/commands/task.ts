@@ -10,7 +10,7 @@ import { addExamples, addOutputOption, wholeNumber } from '../options.ts';
 import { showProgress } from '../output/progress.ts';
 import { newRunId, setOption } from '../run-options.ts';
 import { endAs, showRun, streamPart } from '../run-output.ts';
-import type { Shell } from '../shell.ts';
+import { printable, type Shell } from '../shell.ts';
 import { type GetFlags, show } from './get.ts';
 
 interface SubmitFlags {
@@ -108,7 +108,7 @@ async function waitForRuns(
   } finally {
     progress.end();
   }
-  for (const { id, state } of ended) shell.stdout.write(`${id} ${state}\n`);
+  for (const { id, state } of ended) shell.stdout.write(`${printable(id)} ${state}\n`);
   if (ended.some(({ state }) => state !== 'SUCCEEDED')) throw new Exit('failed');
 }
 
