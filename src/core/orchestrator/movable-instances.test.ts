@@ -56,6 +56,19 @@ test('only settled services that are free to move are rebalanced', () => {
   expect(survey(site)).toBe('instance plain-1 is still moving; try again afterwards');
 });
 
+test('an instance on a dead node does not keep the others from moving', () => {
+  const site = new TestOrchestrator();
+  site.node('n2');
+  site.request(web({ replicas: 1 }));
+  site.obey('n2');
+  site.node('n1');
+  site.step({ type: 'childLinkClosed', child: 'n2' });
+  settle(site);
+  settle(site);
+  expect(site.states()).toEqual({ 'web-1': 'LOST', 'web-2': 'RUNNING' });
+  expect(survey(site)).toEqual({ web: ['web-2'] });
+});
+
 test('in a cluster, the instances of the parent count as one service', () => {
   const site = new TestOrchestrator();
   site.node('n1');

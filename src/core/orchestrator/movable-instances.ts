@@ -11,7 +11,7 @@ import type { Placer } from './placer.ts';
 import type { InstanceRecord, ServiceRecord } from './records.ts';
 import { refuseRequest } from './request-handler.ts';
 import { nameWithOwner } from './state.ts';
-import { isUpdating } from './update-progress.ts';
+import { presentVersion } from './versions.ts';
 
 export type RebalanceSurvey = Result<
   RebalanceInput & Pick<RebalancePlan, 'skipped'>,
@@ -32,7 +32,7 @@ export function surveyForRebalance(
     return refuseRequest('not_found', `service ${wanted}`);
   // A moving instance reserves room on two children, so a plan would move others for nothing.
   const moving = [...state.instances.values()].find(
-    ({ leaving, lost, move }) => !lost && (move !== null || leaving === 'migrating'),
+    (one) => isPresent(context, one) && (one.move !== null || one.leaving === 'migrating'),
   );
   if (moving)
     return refuseRequest('conflict', `instance ${moving.id} is still moving; try again afterwards`);
@@ -50,22 +50,22 @@ export function surveyForRebalance(
 
 /** `alike`: in a cluster, each instance of the parent is a service. Null: its instances may move. */
 function reasonToStay(
-  { observations, state }: OrchestratorContext,
+  context: OrchestratorContext,
   placer: Placer,
   alike: readonly ServiceRecord[],
 ): string | null {
   const isSettled = (instance: InstanceRecord) =>
-    instance.leaving === null && !instance.lost && observations.isReady(instance);
+    instance.leaving === null && context.observations.isReady(instance);
   for (const service of alike) {
     const reason = reasonOfSpec(specOf(service));
     if (reason !== null) return reason;
     if (placer.isBoundByNear(service)) return 'has to stay near another service';
-    const instances = state.instancesOf(service.key);
+    const instances = presentInstances(context, service);
     if (instances.some(({ generation }) => generation !== service.generation))
       return 'is being updated';
     if (instances.length !== service.replicas || !instances.every(isSettled))
       return 'has instances that are not ready';
-    if (isUpdating(state, service)) return 'has a version that is not proven yet';
+    if (presentVersion(service)?.outcome === 'open') return 'has a version that is not proven yet';
   }
   return null;
 }
@@ -80,7 +80,7 @@ function reasonOfSpec({ replicas, selfOrganising, update, volumes }: ServiceSpec
 }
 
 function groupByDemand(
-  { state }: OrchestratorContext,
+  context: OrchestratorContext,
   placer: Placer,
   alike: readonly ServiceRecord[],
 ): Iterable<MovableInstances> {
@@ -90,11 +90,26 @@ function groupByDemand(
     const { demand, policy, text } = demanded;
     const instances = [
       ...(groups.get(text)?.instances ?? []),
-      ...state.instancesOf(service.key).map(({ id, child }) => ({ id, child: must(child, id) })),
+      ...presentInstances(context, service).map(({ id, child }) => ({
+        id,
+        child: must(child, id),
+      })),
     ];
     groups.set(text, { service: describeService(service, demanded), demand, policy, instances });
   }
   return groups.values();
+}
+
+function presentInstances(context: OrchestratorContext, { key }: ServiceRecord): InstanceRecord[] {
+  return context.state.instancesOf(key).filter((instance) => isPresent(context, instance));
+}
+
+/** The records on a dead child stay until it returns. They must not prevent rebalancing. */
+function isPresent(
+  { observations }: OrchestratorContext,
+  { child, leaving, lost }: InstanceRecord,
+): boolean {
+  return !lost && (leaving === null || observations.hasSession(child ?? ''));
 }
 
 function specOf({ generation, specs }: ServiceRecord): ServiceSpec {
