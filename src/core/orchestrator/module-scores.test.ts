@@ -4,6 +4,7 @@ import { ok, refused } from '../base/result.ts';
 import type { PolicyAnswer, PolicyQuestion } from '../model/policy-module.ts';
 import { apply } from './apply.ts';
 import { decodeCommand } from './commands.ts';
+import { serviceView } from './service-views.ts';
 import { OrchestratorState } from './state.ts';
 import { INIT, summary, TestOrchestrator, web } from './testing/site.ts';
 
@@ -178,6 +179,18 @@ test('R1: an update stops no instance while the module has not answered, or excl
   site.pass(2_000, ...NODES);
   expect(site.answerAll(scoring({}))).toEqual(['web']);
   expect(site.on('n1')).toEqual(['web-1']);
+});
+
+test('a service is MIGRATING already while the module is asked, so --wait does not end early', () => {
+  const site = new Site();
+  site.request(web({ replicas: 1 }));
+  site.answerAll(scoring({ n1: 1 }));
+  site.obey('n1');
+  site.request({ type: 'migrateInstance', instance: 'web-1' });
+  const context = site.core.viewContext(site.nowMs);
+  expect(serviceView(must(context.state.services.get('web'), 'web'), context).phase).toBe(
+    'MIGRATING',
+  );
 });
 
 test('a leader that returns uses the answer to its earlier question', () => {

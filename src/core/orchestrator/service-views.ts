@@ -122,7 +122,9 @@ function phaseOf(
   }
   if (isEverywhere) return phaseOfPlaces(current, wanted, context);
   const notReady = states.filter((one) => one.state === 'RUNNING' && !one.isReady);
-  if (states.some((one) => one.state === 'MIGRATING'))
+  // A move has no successor yet while the policy module is asked.
+  const isMoving = current.some(({ lost, move }) => move !== null && !lost);
+  if (isMoving || states.some((one) => one.state === 'MIGRATING'))
     return { phase: 'MIGRATING', reason: (waiting ?? notReady[0])?.reason ?? '' };
   if (failed && running < wanted) return { phase: 'FAILED', reason: failed.reason };
   if (running + notReady.length >= wanted)
