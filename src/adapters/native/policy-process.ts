@@ -17,13 +17,16 @@ const OVERFLOW_ID = 65_534;
 /** The kernel ends a module that loops after `tendril` was killed. */
 const CPU_SECONDS = 60;
 const LOGGED_CHARACTERS = 2_000;
+const MEMORY_KIB = limits.policyModuleMemoryBytes / 1024;
+/** The rest is for Node itself, and for buffers. */
+const HEAP_MIB = MEMORY_KIB / 1024 / 4;
 
 /**
  * Answers go to descriptor 3, and all that the module prints goes to the standard error. The limit
  * of the data segment also covers buffers, which are outside the heap of V8.
  */
 const SHELL_SCRIPT = [
-  `ulimit -c 0; ulimit -t ${CPU_SECONDS}; ulimit -d ${limits.policyModuleMemoryBytes / 1024};`,
+  `ulimit -c 0; ulimit -t ${CPU_SECONDS}; ulimit -d ${MEMORY_KIB};`,
   '{ echo 1000 > /proc/self/oom_score_adj; } 2> /dev/null; exec "$@" 3>&1 1>&2',
 ].join(' ');
 
@@ -167,7 +170,7 @@ function commandWords(): readonly [string, ...string[]] {
     must(shell, 'a shell'),
     ...[...closing, '/bin/sh', '-c', SHELL_SCRIPT, 'sh', process.execPath],
     ...[isStable ? '--permission' : '--experimental-permission', ...network, '--no-warnings'],
-    `--max-old-space-size=${limits.policyModuleMemoryBytes / 2 ** 20 / 4}`,
+    `--max-old-space-size=${HEAP_MIB}`,
     ...['--input-type=module', '-e', HOST_PROGRAM, String(idRange()?.first ?? OVERFLOW_ID)],
   ];
 }

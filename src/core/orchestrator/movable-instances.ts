@@ -48,7 +48,7 @@ export function surveyForRebalance(
   return ok({ candidates, movable, skipped, maxMoves, hasModule: placer.module !== null });
 }
 
-/** `alike`: in a cluster, each instance of the parent is a service. Null: its instances may move. */
+/** `alike`: in a cluster, each instance of the parent is a service. Null: they may move. */
 function reasonToStay(
   context: OrchestratorContext,
   placer: Placer,
