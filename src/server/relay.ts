@@ -47,6 +47,7 @@ import type { OrchestratorDriver } from '../drivers/orchestrator-driver.ts';
 import type { Clock } from '../ports/clock.ts';
 import { type ChildDialer, dialChild } from './dial-child.ts';
 import { listTargets } from './list-targets.ts';
+import { MemberTunnels } from './member-tunnels.ts';
 import type { ParentConnection } from './parent-connection.ts';
 import type { ReplicaEvents } from './replica-events.ts';
 import type { Subsystem } from './subsystem.ts';
@@ -89,8 +90,7 @@ export class Relay implements Subsystem {
   readonly #toParent: KeptTunnel;
   /** For each tunnel from a child or the parent, the function that ends it. */
   readonly #endServed = new Map<Duplex, () => void>();
-  /** The tunnels that each child and each replica has opened, the oldest first. */
-  readonly #memberTunnels = new Map<string, Set<Duplex>>();
+  readonly #memberTunnels = new MemberTunnels();
   /** What the parent has listed, by the instance that uses a service. */
   readonly #parentTargets = new Map<string, ParentTargets>();
 
@@ -110,7 +110,7 @@ export class Relay implements Subsystem {
   }
 
   serveChild(child: string, connection: Duplex): void {
-    this.#limitTunnels(`child ${child}`, connection);
+    this.#memberTunnels.add(`child ${child}`, connection);
     const end = serveTunnel(connection, (request) => {
       const [instance, service = '', target] = [INSTANCE, SERVICE, TARGET].map((name) =>
         textOf(request.headers[name]),
@@ -129,7 +129,7 @@ export class Relay implements Subsystem {
 
   /** Serves a replica with this key, which connects the users of published ports. */
   serveReplica(key: string, connection: Duplex): void {
-    this.#limitTunnels(`replica ${key}`, connection);
+    this.#memberTunnels.add(`replica ${key}`, connection);
     serveTunnel(connection, (request) =>
       this.#serveUser(request, key, () =>
         this.#context().published.findHere(textOf(request.headers[SERVICE]) ?? ''),
@@ -160,19 +160,6 @@ export class Relay implements Subsystem {
   stop(): void {
     this.#toParent.close();
     for (const tunnel of this.#toChildren.values()) tunnel.close();
-  }
-
-  /** The newest tunnel stays: after a broken link, the older ones may be dead without a sign. */
-  #limitTunnels(member: string, connection: Duplex): void {
-    const open = this.#memberTunnels.get(member) ?? new Set<Duplex>();
-    this.#memberTunnels.set(member, open.add(connection));
-    connection.once('close', () => {
-      if (open.delete(connection) && open.size === 0) this.#memberTunnels.delete(member);
-    });
-    const [oldest] = open;
-    if (!oldest || open.size <= limits.memberTunnels) return;
-    open.delete(oldest);
-    oldest.destroy();
   }
 
   #noteServed(connection: Duplex, end: () => void): void {

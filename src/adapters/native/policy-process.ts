@@ -47,8 +47,8 @@ const reply = (answer) => writeFileSync(3, JSON.stringify(answer) + '\\n');
 const portable = (score) => (score === null || Number.isFinite(score) ? score : String(score));
 let score;
 async function load(source) {
-  const module = await import('data:text/javascript,' + encodeURIComponent(source));
-  score = module.default;
+  const url = 'data:text/javascript,' + encodeURIComponent(source);
+  score = (await import(url)).default;
   if (typeof score !== 'function') throw 'its default export is not a function';
   return {};
 }
