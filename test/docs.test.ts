@@ -20,6 +20,7 @@ const limitsSource = [
   'formation-limits',
   'gossip-limits',
   'log-limits',
+  'placement-limits',
   'reading-limits',
   'task-limits',
   'upgrade-limits',
