@@ -105,6 +105,7 @@ function parallel(text: string): RunFlags['parallel'] {
 async function cancel(shell: Shell, called: Command, id: string): Promise<void> {
   const interrupted = new AbortController().signal;
   await withClient({ ...shell, interrupted }, called, (client) => client.runs.cancel(id)).catch(
-    (error: Error) => void shell.stderr.write(`warning: ${id} may run on: ${printable(error.message)}\n`),
+    (error: Error) =>
+      void shell.stderr.write(`warning: ${id} may run on: ${printable(error.message)}\n`),
   );
 }
