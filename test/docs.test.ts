@@ -1,5 +1,5 @@
 /** The generated pages match the code. To update them: `npx vitest run test/docs.test.ts -u`. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { cliPage, errorsPage, limitsPage, protocolsPage } from '../scripts/generate-docs.ts';
 import { sequenceDiagram } from '../scripts/protocol-diagram.ts';
@@ -7,26 +7,10 @@ import { limits } from '../src/core/base/limits.ts';
 import { ERRORS } from '../src/core/model/errors.ts';
 import { attempt } from '../src/core/protocol/protocol.ts';
 
-const limitsSource = [
-  'limits',
-  'alert-limits',
-  'artifact-limits',
-  'connection-limits',
-  'config-limits',
-  'container-limits',
-  'debug-limits',
-  'device-limits',
-  'etcd-limits',
-  'formation-limits',
-  'gossip-limits',
-  'log-limits',
-  'placement-limits',
-  'reading-limits',
-  'task-limits',
-  'upgrade-limits',
-  'user-limits',
-]
-  .map((name) => readFileSync(new URL(`../src/core/base/${name}.ts`, import.meta.url), 'utf8'))
+const BASE = new URL('../src/core/base/', import.meta.url);
+const limitsSource = readdirSync(BASE)
+  .filter((name) => name.endsWith('limits.ts'))
+  .map((name) => readFileSync(new URL(name, BASE), 'utf8'))
   .join('');
 
 test('docs/cli.md has every command, each with an example', async () => {
