@@ -53,7 +53,10 @@ test('applies a file, explains a missing instance, scales, and shows logs and a 
   await goTo(page, '#/');
   await page.getByRole('link', { name: /Service web .* not placed/ }).click();
   const why = page.locator('.notice', { hasText: '1 instance is not placed' });
-  await why.getByRole('listitem').getByText('root needs 1.5 cores, 0.5 free').waitFor();
+  await why
+    .getByRole('listitem')
+    .getByText('root has no room: the instance needs 1.5 cores, 0.5 free')
+    .waitFor();
   expect(await why.textContent()).toContain('Lower resources in the manifest');
 
   dialog = await openDialog(page, 'Scale');

@@ -239,6 +239,20 @@ test('shows queues, runs and their output, and cancels a run', async () => {
   expect(await runCommand(cancel)).toBe('train-a has ended already\n');
 });
 
+test('leads from the list of services to the reason why a cluster has no room', async () => {
+  await site.apply('root', 'big', { replicas: 3, resources: { cpu: 1.2 } });
+  await goTo(page, '#/services');
+  await page.getByRole('link', { name: 'See why, and what to do' }).click();
+  const why = page.locator('.notice', { hasText: '1 instance is not placed' });
+  await why
+    .getByRole('listitem')
+    .getByText(/^city has no room: the instance needs 1\.2 cores/)
+    .waitFor();
+  await expectAccessible();
+  await site.remove('root', 'big');
+  await page.getByText('There is no service big').waitFor();
+});
+
 test('shows the pool, and the steps in which a topology forms a cluster', async () => {
   await Promise.all(['pi1', 'pi2'].map((name) => site.addNode(name, 'root', [], 'free')));
   await goTo(page, '#/micro-clouds');

@@ -51,8 +51,8 @@ function Explanation({ instance }: { readonly instance: InstanceView }) {
   return (
     <div class="explanation">
       <p>
-        <a href={href('instances', id)}>{id}</a> has waited for <Age sinceMs={sinceMs} />: {reason}.
-        It starts as soon as a node can take it.
+        <a href={href('instances', id)}>{id}</a> has waited for <Age sinceMs={sinceMs} />
+        {refusals.length === 0 && `: ${reason}`}. It starts as soon as a node can take it.
       </p>
       {groupRefusals(refusals).map((group) => (
         <Refusals key={group.kind} {...group} />
@@ -83,7 +83,8 @@ function Refusals({ advice, refusals }: RefusalGroup) {
       <ul>
         {refusals.slice(0, REFUSALS_SHOWN).map(({ child, detail }) => (
           <li key={child}>
-            <a href={hrefOf(child)}>{child}</a> {detail}
+            <a href={hrefOf(child)}>{child}</a>{' '}
+            {detail.replace(/^needs /, 'has no room: the instance needs ')}
           </li>
         ))}
         {more > 0 && <li>and {more.toLocaleString('en')} more</li>}
