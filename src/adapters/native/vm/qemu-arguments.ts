@@ -74,11 +74,17 @@ const BOARDS = {
 
 /** Without `tb-size`, emulation keeps up to 1 GiB of translated code. */
 const EMULATION = 'tcg,tb-size=32';
+/**
+ * In emulation, QEMU 7.2 loses writes of the guest during a live migration if the memory is a
+ * multiple of 256 KiB. test/long/qemu-machine.test.ts fails without this.
+ */
+const EMULATION_EXTRA_KIB = 8;
 const SANDBOX = 'on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny';
 
 export function qemuArguments(machine: VirtualMachine): string[] {
   const { architecture, hasKvm, memoryBytes, processors, firmware, ports } = machine;
   const board = BOARDS[architecture];
+  const memoryKib = 1024 * Math.ceil(memoryBytes / 2 ** 20) + (hasKvm ? 0 : EMULATION_EXTRA_KIB);
   const devices = [
     ...board.devices,
     // The boot ROM for networks would only delay the start.
@@ -88,7 +94,7 @@ export function qemuArguments(machine: VirtualMachine): string[] {
   return [
     ...['-nodefaults', '-no-user-config', '-display', 'none', '-sandbox', SANDBOX],
     ...['-machine', board.machine, '-accel', hasKvm ? 'kvm' : EMULATION, '-cpu', board.cpu(hasKvm)],
-    ...['-m', `${Math.ceil(memoryBytes / 2 ** 20)}M`, '-smp', String(processors)],
+    ...['-m', `${memoryKib}K`, '-smp', String(processors)],
     // A reboot ends the instance, and so does a disk that cannot boot. Then `restart` decides.
     ...['-no-reboot', '-boot', 'reboot-timeout=0'],
     ...['-chardev', 'stdio,id=console,mux=on,signal=off', '-serial', 'chardev:console'],
