@@ -65,6 +65,14 @@ const PHASES: Readonly<Partial<Record<SourceStep, MigrationPhase>>> = {
 /** Each report passes all orchestrators above. */
 const REPORT_EACH_MS = 500;
 
+/**
+ * QEMU pauses the guest when it expects to send the rest of the memory in this time. An idle guest
+ * gets a short pause. A busy one gets a longer pause, so that its migration ends.
+ */
+export function allowedPauseMs(passes: number): number {
+  return 20 * Math.max(passes, 1);
+}
+
 export class MigrationSource {
   readonly #id: string;
   /** Null before the beginning and after the end. */

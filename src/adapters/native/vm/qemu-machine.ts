@@ -11,7 +11,7 @@ import { Condition } from '../../../async/condition.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { limits } from '../../../core/base/limits.ts';
 import type { MachineFacts } from '../../../core/migration/machine-facts.ts';
-import type { TransferProgress } from '../../../core/migration/source.ts';
+import { allowedPauseMs, type TransferProgress } from '../../../core/migration/source.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { InstanceFolders } from '../launcher.ts';
@@ -21,8 +21,6 @@ import { QmpClient } from './qmp.ts';
 
 /** The name of the job that copies the disk, and of the node to which it writes. */
 const MIRROR = 'mirror';
-/** QEMU pauses the guest when it expects to send the rest of the memory in this time. */
-const DOWNTIME_MS = 100;
 /** By default QEMU sends at most 128 MiB/s. Here the link is the limit. */
 const BYTES_PER_SECOND = 2 ** 34;
 const PROGRESS_EACH_MS = 250;
@@ -157,7 +155,7 @@ export class QemuMachine {
   async copyMemory(request: CopyRequest): Promise<number> {
     await this.#enable('events', 'auto-converge', 'pause-before-switchover');
     await this.#qmp.execute('migrate-set-parameters', {
-      'downtime-limit': DOWNTIME_MS,
+      'downtime-limit': allowedPauseMs(0),
       'max-bandwidth': BYTES_PER_SECOND,
     });
     await this.#send('memory', request, (path) =>
@@ -169,11 +167,10 @@ export class QemuMachine {
       await this.#mirror();
       if (!ram) return false;
       const { remaining: remainingBytes, total: totalBytes, transferred: sentBytes } = ram;
-      request.onProgress({
-        remainingBytes,
-        totalBytes,
-        sentBytes,
-        passes: ram['dirty-sync-count'],
+      const passes = ram['dirty-sync-count'];
+      request.onProgress({ remainingBytes, totalBytes, sentBytes, passes });
+      await this.#qmp.execute('migrate-set-parameters', {
+        'downtime-limit': allowedPauseMs(passes),
       });
       return false;
     });
