@@ -1,5 +1,5 @@
 /** Follows a live migration to its end, and shows its progress (ADR 0038). */
-import { formatBytes } from '../core/base/quantity.ts';
+import { roundBytes } from '../core/base/quantity.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { InstanceView } from '../core/model/views.ts';
 import type { ApiClient } from './api/api-client.ts';
@@ -14,9 +14,11 @@ export async function followMigration(
   id: string,
 ): Promise<InstanceView> {
   const instances = new Map<string, InstanceView>();
-  const successors = () => [...instances.values()].filter(({ replaces }) => replaces === id);
+  // That of an earlier attempt may still be stopping.
+  const successor = () =>
+    [...instances.values()].find(({ replaces, state }) => replaces === id && state !== 'STOPPING');
   const progress = showProgress(shell.stderr, () => {
-    const text = describeStep(instances.get(id), successors().at(-1));
+    const text = describeStep(instances.get(id), successor());
     return { outline: text, summary: text, obstacles: [{ subject: id, reason: text, text }] };
   });
   let isSynced = false;
@@ -27,13 +29,14 @@ export async function followMigration(
       else if (message.view) instances.set(message.name, message.view);
       else instances.delete(message.name);
       if (!isSynced) continue;
-      progress.changed();
       const old = instances.get(id);
-      const arrived = successors().find(hasArrived);
-      if (arrived && (arrived.ready || !old)) return arrived;
+      const next = successor();
+      if (next && hasArrived(next) && (next.ready || !old)) return next;
       if (!old) break;
       if (old.migration?.phase === 'failed')
         throw new CodedError('migration_failed', old.migration.problem);
+      // Without a successor, the reason of a failure follows at once.
+      if (next) progress.changed();
     }
     throw new CodedError('instance_ended', `${id} was stopped during its migration`);
   } finally {
@@ -41,8 +44,8 @@ export async function followMigration(
   }
 }
 
-function hasArrived({ migration, state }: InstanceView): boolean {
-  return migration?.phase === 'resumed' && state !== 'STOPPING';
+function hasArrived({ migration }: InstanceView): boolean {
+  return migration?.phase === 'resumed';
 }
 
 function describeStep(old: InstanceView | undefined, successor: InstanceView | undefined): string {
@@ -56,6 +59,6 @@ function describeStep(old: InstanceView | undefined, successor: InstanceView | u
   const rest =
     remainingBytes === undefined || totalBytes === undefined
       ? ''
-      : `: ${formatBytes(remainingBytes)} of ${formatBytes(totalBytes)} left`;
+      : `: ${roundBytes(remainingBytes)} of ${roundBytes(totalBytes)} left`;
   return `copying the ${phase} to ${place}${rest}`;
 }
