@@ -7,7 +7,7 @@ import { withDeployment } from './with-deployment.ts';
 
 const MOVES = 5;
 /** A request that the pause has interrupted gets no answer. Then the next one begins. */
-const NEXT_REQUEST_MS = 20;
+const NEXT_REQUEST_MS = 50;
 const REQUEST_TIMEOUT_MS = 2_000;
 
 export const liveMigration: Bench = {

@@ -1,4 +1,5 @@
 /** One Linux guest moves through a whole deployment, with the real QEMU (ADR 0038). */
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { InstanceView } from '../../src/core/model/views.ts';
 import { count, type GuestCount, startCountingGuest } from '../rig/counting-guest.ts';
@@ -20,7 +21,9 @@ beforeAll(async () => {
       await site.api('root').cordon('cluster', name, isCordoned);
   };
   await cordonOthers(true);
-  instance = await startCountingGuest(site, { publish: [{ port }] });
+  // After its start, the next check is so late that a test can remove the page.
+  const health = { readiness: { http: { path: '/ready' }, interval: '1h' } };
+  instance = await startCountingGuest(site, { health, publish: [{ port }] });
   await cordonOthers(false);
   last = await site.until('the port is open', () => count(port).catch(() => null), 30_000);
 }, 180_000);
@@ -51,8 +54,60 @@ async function expectOnlyOn(node: string): Promise<void> {
   expect(withGuests.map(({ name }) => name)).toEqual([node.split('/').at(-1)]);
 }
 
+/** Begins a migration to root-2 over a slow link. Resolves when the memory is on its way. */
+async function beginSlowMigration() {
+  const wire = site.wire('root-2');
+  wire.bytesPerSecond = 1_000_000;
+  const command = migrate('root-2', '--live').finally(() => {
+    wire.bytesPerSecond = null;
+  });
+  const phase = async () => (await site.api('root').instance(instance.id)).migration?.phase;
+  await site.until('the memory is being copied', async () => (await phase()) === 'memory', 60_000);
+  return { command };
+}
+
+async function restart(name: string): Promise<void> {
+  await site.node(name).kill();
+  await site.node(name).start();
+}
+
+test.each<[string, () => unknown]>([
+  ['the user cancels', () => migrate('root-1')],
+  ['the tunnel is cut', () => site.wire('root-2').cut()],
+  ['QEMU dies at the target', () => site.node('root-2').killInstances()],
+  ['tendril restarts at the source', () => restart('root-1')],
+  ['tendril restarts at the target', () => restart('root-2')],
+  ['the orchestrator restarts', () => restart('root')],
+])('LM2: the guest runs on at the source if %s', async (_what, fail) => {
+  const { command } = await beginSlowMigration();
+  await fail();
+  const { exitCode, stderr } = await command;
+  expect([exitCode, stderr]).toEqual([1, expect.stringContaining('The live migration has failed')]);
+  await expectOnlyOn('root-1');
+  await expectSameGuest();
+});
+
+test('a new connection waits until the successor is ready', async () => {
+  await fetch(`http://127.0.0.1:${port}/cgi-bin/toggle`);
+  const command = migrate('root-2', '--live');
+  const hasArrived = async () =>
+    (await site.api('root').instances('counter')).some(
+      ({ migration }) => migration?.phase === 'resumed',
+    );
+  await site.until('the guest runs at the target', hasArrived, 100_000);
+  expect(site.node('root-1').instances()).toEqual([]); // LM1
+  const answered = expectSameGuest();
+  const [qemu] = site.node('root-2').instances();
+  const forwarding = /hostfwd=tcp:[\d.]+:(\d+)/.exec(
+    readFileSync(`/proc/${qemu?.pid}/cmdline`, 'utf8'),
+  );
+  await fetch(`http://127.0.0.1:${forwarding?.[1]}/cgi-bin/toggle`);
+  await answered;
+  expect((await command).exitCode).toBe(0);
+  await expectOnlyOn('root-2');
+});
+
 test.each([
-  ['to another node', 'root-2'],
   ['into a cluster', 'garching/garching-1'],
   ['inside a cluster', 'garching/garching-2'],
   ['to another cluster', 'milan/milan-1'],
@@ -63,53 +118,8 @@ test.each([
   await expectOnlyOn(to);
 });
 
-/** Begins a migration over a slow link. Resolves when the memory is on its way. */
-async function beginSlowMigration() {
-  const wire = site.wire('root-1');
-  wire.bytesPerSecond = 2_000_000;
-  const command = migrate('root-1', '--live').finally(() => {
-    wire.bytesPerSecond = null;
-  });
-  const phase = async () => (await site.api('root').instance(instance.id)).migration?.phase;
-  await site.until('the memory is being copied', async () => (await phase()) === 'memory', 60_000);
-  return { command };
-}
-
-const restart = async (name: string) => {
-  await site.node(name).kill();
-  await site.node(name).start();
-};
-
-test.each<[string, () => unknown]>([
-  ['the user cancels', () => migrate('milan')],
-  ['the tunnel is cut', () => site.wire('root-1').cut()],
-  ['QEMU dies at the target', () => site.node('root-1').killInstances()],
-  ['tendril restarts at the source', () => restart('milan-1')],
-  ['the root restarts', () => restart('root')],
-])('LM2: the guest runs on at the source if %s', async (_what, fail) => {
-  const { command } = await beginSlowMigration();
-  await fail();
-  const { exitCode, stderr } = await command;
-  console.log(stderr);
-  expect([exitCode, stderr]).toEqual([1, expect.stringContaining('The live migration has failed')]);
-  await expectOnlyOn('milan/milan-1');
-  await expectSameGuest();
-});
-
-test('a new connection waits while the guest switches over', async () => {
-  const { command } = await beginSlowMigration();
-  site.wire('root-1').bytesPerSecond = null;
-  const phase = async () => (await site.api('root').instance(instance.id)).migration?.phase;
-  const isOver = async () => (await phase().catch(() => 'left')) !== 'memory';
-  await site.until('the guest is paused, or has left', isOver, 60_000);
-  await expectSameGuest();
-  console.log(await command);
-  expect((await command).exitCode).toBe(0);
-  await expectOnlyOn('root-1');
-});
-
 test('LM5: a later restart is an ordinary boot, with the disk that has arrived', async () => {
-  site.node('root-1').killInstances();
+  for (const node of site.processes.values()) node.killInstances();
   const next = await site.until('the guest answers', () => count(port).catch(() => null), 90_000);
   expect(next).toMatchObject({ inMemory: 1, onDisk: last.inMemory });
   expect(next.boot).not.toBe(last.boot);

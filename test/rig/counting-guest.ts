@@ -8,7 +8,8 @@ import { LINUX_COMMAND_LINE, LINUX_MEMORY, linuxGuest } from './guests.ts';
 
 /**
  * Each request to `count` increases a counter in memory. It writes the counter to the disk, and
- * answers with what it has read there before, past the cache of the guest.
+ * answers with what it has read there before, past the cache of the guest. `toggle` removes or
+ * creates the page `ready`.
  */
 const SCRIPT = `cat > /www/cgi-bin/count <<'END'
 #!/bin/sh
@@ -17,7 +18,11 @@ stored=$(dd if=/dev/vda bs=512 count=1 iflag=direct 2>/dev/null | head -n 1)
 echo $count | dd of=/dev/vda bs=512 conv=sync,fsync 2>/dev/null
 printf '\\r\\n%s %s %s' $(cat /proc/sys/kernel/random/boot_id) $count $stored
 END
-chmod +x /www/cgi-bin/count; echo up > /www/index.html; httpd -p 80 -h /www`;
+cat > /www/cgi-bin/toggle <<'END'
+#!/bin/sh
+rm /www/ready 2>/dev/null || touch /www/ready; printf '\\r\\n'
+END
+chmod +x /www/cgi-bin/*; touch /www/ready; echo up > /www/index.html; httpd -p 80 -h /www`;
 
 export interface GuestCount {
   /** Changes with each boot. */
