@@ -29,6 +29,6 @@ export const taskLimits = {
   taskOutputs: 64,
   /** How long a process waits for the next task of its WebAssembly module. Protects memory. */
   wasmIdleMs: 5_000,
-  /** Such waiting processes on one node. They have reserved nothing, so this protects its memory. */
+  /** Such waiting processes on one node. Protects its memory, of which they have reserved none. */
   wasmIdleProcesses: 8,
 } as const;
