@@ -1,8 +1,11 @@
 /** A Linux guest through root, cluster and node, with the real QEMU (ADR 0037). */
+import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { freePort } from '../rig/free-port.ts';
 import { LINUX_COMMAND_LINE, LINUX_MEMORY, linuxGuest, SERVE_HTTP } from '../rig/guests.ts';
 
 let site: Deployment;
@@ -23,11 +26,18 @@ spec:
   env: { GREETING: "it's a guest" }
   ports: [{ containerPort: 80 }]
   resources: { cpu: 1, memory: ${LINUX_MEMORY} }
-  stopGrace: 1m
+  stopGrace: 1h
 `;
 
 test('a guest serves HTTP, outlives tendril, and stops at its power button', async () => {
-  const guest = linuxGuest(join(site.directory, 'initrd'), `echo booted; ${SERVE_HTTP}`);
+  // The guest calls this port when its power button is pressed. 10.0.2.2 is its node.
+  const port = await freePort();
+  const witness = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1');
+  onTestFinished(() => void witness.close());
+  const called = once(witness, 'connection');
+  const atButton = `sed -i '2i nc 10.0.2.2 ${port}' /etc/acpi/PWRF/00000080`;
+  const script = `echo booted; ${atButton}; ${SERVE_HTTP}`;
+  const guest = linuxGuest(join(site.directory, 'initrd'), script);
   const manifest = join(site.directory, 'web.yaml');
   await writeFile(manifest, MANIFEST);
   const tendril = async (...words: readonly string[]) =>
@@ -49,9 +59,14 @@ test('a guest serves HTTP, outlives tendril, and stops at its power button', asy
   expect(await page()).toBe("it's a guest\n");
   await node.start();
   const output = () => site.output('root', 'web-1').catch(() => '');
-  await site.until('the node is back', async () => (await output()).includes('booted'), 30_000);
+  const boots = await site.until(
+    'the node is back',
+    async () => (await output()).match(/booted/g),
+    30_000,
+  );
+  expect(boots).toHaveLength(1);
+  expect(await page()).toBe("it's a guest\n");
 
-  await tendril('scale', 'web', '0');
-  await site.until('the guest has powered off', async () => /asked/.test(await output()), 30_000);
-  expect((await output()).match(/booted/g)).toHaveLength(1);
+  await site.remove('root', 'web');
+  await called;
 });
