@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ChildView } from '../../../../src/core/model/views.ts';
-import { buildTree, visibleRows } from './tree-rows.ts';
+import { buildTree, countNodes, visibleRows } from './tree-rows.ts';
 
 function child(name: string, kind: ChildView['kind'], state: ChildView['state']): ChildView {
   return {
@@ -25,6 +25,7 @@ test('a cluster shows the worst state below it, at any depth', () => {
       child('n1', 'node', 'ready'),
     ],
   );
+  expect(tree.map(countNodes)).toEqual([0, 3, 1]);
   const rows = visibleRows(tree, ({ path }) => path !== 'eu/munich');
   expect(rows.map(({ path, label }) => `${path}: ${label}`)).toEqual([
     'asia: silent',

@@ -59,6 +59,12 @@ function clusterCondition(view: ChildView | undefined, nodes: readonly ChildView
   return { health: worst.health, label: `${count} ${worst.label}` };
 }
 
+/** A summary counts only connected nodes, so it serves only if the nodes are not known. */
+export function countNodes({ isCluster, parts, below }: TreeRow): number {
+  if (!isCluster) return 1;
+  return below.reduce((sum, row) => sum + countNodes(row), 0) || (parts[0]?.summary?.nodes ?? 0);
+}
+
 export function visibleRows(
   rows: readonly TreeRow[],
   isOpen: (row: TreeRow) => boolean,

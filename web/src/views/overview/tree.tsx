@@ -6,7 +6,7 @@ import { useRowWindow } from '../../components/row-window.ts';
 import { Icon } from '../../layout/icons.tsx';
 import { clusterHref, nodeHref } from '../../state/router.ts';
 import { capacityOf, formatAmount } from '../nodes/capacity.tsx';
-import { buildTree, type TreeRow, visibleRows } from './tree-rows.ts';
+import { buildTree, countNodes, type TreeRow, visibleRows } from './tree-rows.ts';
 
 /** A larger tree starts with its clusters closed. */
 const OPEN_UP_TO_ROWS = 14;
@@ -58,7 +58,7 @@ function Row({ row, largest, isOpen, onToggle }: RowProps) {
   const { path, isCluster, parts, below, health, label } = row;
   const names = path.split('/');
   const { total, ratio } = capacityOf(parts, 'cpuMilli');
-  const count = parts.reduce((sum, { summary }) => sum + (summary?.nodes ?? 0), 0);
+  const count = countNodes(row);
   return (
     <li class={`${isCluster ? 'cluster' : ''} ${names.length === 1 ? 'top' : ''}`}>
       <span class="tree-name" style={{ '--depth': names.length - 1 }}>
