@@ -1,5 +1,4 @@
 /** A deployment with something to show in each view of the dashboard. */
-import { join } from 'node:path';
 import { must } from '../../src/core/base/assert.ts';
 import type { RunView } from '../../src/core/model/run-view.ts';
 import { type Deployment, startDeployment } from './deployment.ts';
@@ -11,6 +10,17 @@ const POSITIONS: Readonly<Record<string, string>> = {
   milan: '45.4642,9.19',
   paris: '48.8566,2.3522',
 };
+
+const TASK = `
+apiVersion: tendril/v1
+kind: Task
+metadata: { name: backup }
+spec:
+  runtime: process
+  command: [tar, czvf, backup.tar.gz, -C, /etc, hosts, os-release]
+  select: site=office
+  schedule: { cron: '0 3 * * *' }
+`;
 
 const TOPOLOGY = `
 apiVersion: tendril/v1
@@ -52,7 +62,7 @@ async function fill(site: Deployment): Promise<Showcase['views']> {
     ...['milan-1', 'milan-2'].map((name) => site.addNode(name, 'root', [], 'free')),
   ]);
   const resources = { cpu: 0.25, memory: '128Mi' };
-  const command = ['sh', '-c', 'exec python3 -m http.server $PORT --bind 127.0.0.1'];
+  const command = ['sh', '-c', 'exec python3 -u -m http.server $PORT --bind 127.0.0.1'];
   await site.apply('root', 'web', { command, replicas: 4, resources, ports: [{ name: 'http' }] });
   await site.apply('root', 'trainer', { replicas: 7, resources: { cpu: 0.5, memory: '1200Mi' } });
   await site.apply('root', 'game', {
@@ -61,8 +71,8 @@ async function fill(site: Deployment): Promise<Showcase['views']> {
     ports: [{ hostPort: await freePort() }],
     selfOrganising: { min: 1, max: 3 },
   });
-  await run('', 'apply', '-f', join(import.meta.dirname, '../../examples/backup.yaml'));
-  await run('', 'task', 'submit', 'backup', '-p', 'FOLDER=/etc/apt', '--follow');
+  await run(TASK, 'apply', '-f', '-');
+  await run('', 'task', 'submit', 'backup', '--follow');
   await run(TOPOLOGY, 'apply', '-f', '-');
   const instances = await site.running('root', 'web', 4);
   await site.until(

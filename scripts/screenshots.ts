@@ -1,0 +1,93 @@
+/**
+ * `npm run screenshots`: photographs each view of the dashboard of a real deployment, and writes
+ * docs/dashboard/. It takes about ten minutes, because the charts need readings.
+ */
+import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Page } from 'playwright-core';
+import { READINGS_PATH, readingsViewSchema } from '../src/core/model/readings-view.ts';
+import { LOOKS, showView, TestBrowser } from '../test/rig/browser.ts';
+import { openDialog, previewManifest } from '../test/rig/browser-actions.ts';
+
+const FOLDER = 'docs/dashboard';
+const READINGS = 6;
+/** All pictures together stay below 2.5 MB. */
+const QUALITY = 70;
+
+// The rig finds the repository from its place in dist/chunks/.
+const { startShowcase } = await import('../test/rig/showcase.ts');
+const { site, views } = await startShowcase();
+try {
+  const api = site.api('root');
+  await site.until(
+    'the charts have readings',
+    async () => {
+      const { series } = readingsViewSchema.parse(await api.transport.json('GET', READINGS_PATH));
+      return series.cpuMilli.length >= READINGS;
+    },
+    2 * READINGS * 60_000,
+  );
+  await site.node('garching-2').kill();
+  await photographViews();
+} finally {
+  await site.abandon();
+}
+
+async function photographViews(): Promise<void> {
+  await rm(FOLDER, { recursive: true, force: true });
+  await mkdir(FOLDER);
+  const scenes: Record<string, (page: Page) => Promise<void>> = {};
+  for (const [view, address] of Object.entries(views))
+    scenes[view] = (page) => showView(page, address);
+  Object.assign(scenes, { apply: showPreview, terminal: showTerminal });
+  const browser = await TestBrowser.start();
+  try {
+    for (const [look, options] of Object.entries(LOOKS)) {
+      const page = await browser.open(await site.target('root'), options);
+      for (const [view, show] of Object.entries(scenes)) {
+        await show(page);
+        await writeFile(join(FOLDER, `${view}-${look}.webp`), await photograph(page));
+      }
+      await page.close();
+    }
+  } finally {
+    await browser.close();
+  }
+  await writeFile(join(FOLDER, 'README.md'), indexOf(Object.keys(scenes)));
+}
+
+async function showPreview(page: Page): Promise<void> {
+  await showView(page, '#/services/web');
+  const dialog = await openDialog(page, 'Edit');
+  const manifest = await dialog.getByLabel('Text').inputValue();
+  await previewManifest(dialog, manifest.replace('128Mi', '256Mi'));
+  await dialog.locator('ins').waitFor();
+}
+
+async function showTerminal(page: Page): Promise<void> {
+  await showView(page, views.instance ?? '');
+  const dialog = await openDialog(page, 'Terminal');
+  await dialog.getByText('Connected').waitFor();
+  await page.keyboard.type('uname -sm\n');
+  await dialog.getByText('Linux').waitFor();
+}
+
+/** Playwright itself writes only PNG and JPEG, which are larger. */
+async function photograph(page: Page): Promise<Buffer> {
+  const session = await page.context().newCDPSession(page);
+  const { data } = await session.send('Page.captureScreenshot', {
+    format: 'webp',
+    quality: QUALITY,
+  });
+  return Buffer.from(data, 'base64');
+}
+
+function indexOf(names: readonly string[]): string {
+  const sections = names.map((name) => {
+    const pictures = Object.keys(LOOKS).map((look) => `![${name}, ${look}](${name}-${look}.webp)`);
+    return `## ${name}\n\n${pictures.join('\n')}\n`;
+  });
+  const head =
+    '# Each view of the [dashboard](../dashboard.md)\n\n`npm run screenshots` writes this folder.\n';
+  return [head, ...sections].join('\n');
+}
