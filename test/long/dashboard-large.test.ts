@@ -1,4 +1,4 @@
-/** The dashboard of the real API over a backend in memory: 10,000 of everything, and HTML as text. */
+/** The real API over a backend in memory: 10,000 of everything, and HTML as text. */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';

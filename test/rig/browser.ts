@@ -1,4 +1,4 @@
-/** Chromium for tests of the dashboard. An error in a page fails the test when the browser closes. */
+/** Chromium for tests of the dashboard. After an error in a page, `close` throws. */
 import { execFileSync } from 'node:child_process';
 import { AxeBuilder } from '@axe-core/playwright';
 import {

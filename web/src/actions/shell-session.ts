@@ -2,7 +2,7 @@
 import type { DebugControl, TerminalSize } from '../../../src/core/model/debug.ts';
 import { openWebSocket, request } from '../api/client.ts';
 import { toRequestError } from '../api/error.ts';
-import type { Condition } from '../state/health.ts';
+import type { HealthCondition } from '../state/health.ts';
 
 export const SHELL = 'sh';
 
@@ -13,7 +13,7 @@ const INPUT_BYTES = 64 * 1024;
 
 export interface ShellListener {
   output(bytes: Uint8Array): void;
-  changed(condition: Condition): void;
+  changed(condition: HealthCondition): void;
 }
 
 export class ShellSession {
@@ -85,7 +85,7 @@ export class ShellSession {
     this.#end({ health: 'bad', label });
   }
 
-  #end(condition: Condition): void {
+  #end(condition: HealthCondition): void {
     if (this.#phase === 'ended') return;
     this.close();
     this.#listener.changed(condition);

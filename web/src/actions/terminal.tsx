@@ -4,11 +4,11 @@ import { FitAddon } from '@xterm/addon-fit';
 import { Terminal } from '@xterm/xterm';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { Notice } from '../components/states.tsx';
-import type { Condition } from '../state/health.ts';
+import type { HealthCondition } from '../state/health.ts';
 import { Command } from './command.tsx';
 import { SHELL, ShellSession } from './shell-session.ts';
 
-const CONNECTING: Condition = { health: 'busy', label: 'Connecting' };
+const CONNECTING: HealthCondition = { health: 'busy', label: 'Connecting' };
 /** A WebSocket cannot be paused. Output that the terminal cannot draw in time is dropped. */
 const UNDRAWN_BYTES_MAX = 4 * 2 ** 20;
 
@@ -61,7 +61,11 @@ export function TerminalPanel({ instance }: { readonly instance: string }) {
   );
 }
 
-function openTerminal(frame: HTMLElement, instance: string, changed: (now: Condition) => void) {
+function openTerminal(
+  frame: HTMLElement,
+  instance: string,
+  changed: (now: HealthCondition) => void,
+) {
   const { fontFamily, backgroundColor: background, color: foreground } = getComputedStyle(frame);
   const theme = { background, foreground };
   const terminal = new Terminal({ fontFamily, fontSize: 13, minimumContrastRatio: 4.5, theme });

@@ -7,7 +7,7 @@ import { clusterPath } from '../state/router.ts';
 import { readError, toRequestError } from './error.ts';
 import { credential, signOut } from './session.ts';
 
-export interface RequestOptions {
+interface RequestOptions {
   /** Default: GET, or POST with a body. */
   readonly method?: 'GET' | 'POST' | 'PUT' | 'DELETE';
   /** Sent as JSON. */

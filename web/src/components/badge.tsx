@@ -1,5 +1,5 @@
 /** Health as a shape, a colour and a word, so that colour is never the only sign. */
-import type { Condition, HealthLevel } from '../state/health.ts';
+import type { HealthCondition, HealthLevel } from '../state/health.ts';
 
 /** Within a square from -6 to 6. */
 export const HEALTH_SHAPES: Readonly<Record<HealthLevel, string>> = {
@@ -18,7 +18,7 @@ export function HealthIcon({ health }: { readonly health: HealthLevel }) {
   );
 }
 
-export function Badge({ health, label }: Condition) {
+export function Badge({ health, label }: HealthCondition) {
   return (
     <span class="badge">
       <HealthIcon health={health} />

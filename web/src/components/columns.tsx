@@ -1,5 +1,5 @@
 /** Columns that many tables have. */
-import type { Condition } from '../state/health.ts';
+import type { HealthCondition } from '../state/health.ts';
 import { Age } from './age.tsx';
 import { Badge } from './badge.tsx';
 import type { TableColumn } from './table.tsx';
@@ -16,7 +16,7 @@ export function linkColumn<Row>(
   };
 }
 
-export function stateColumn<Row>(conditionOf: (row: Row) => Condition): TableColumn<Row> {
+export function stateColumn<Row>(conditionOf: (row: Row) => HealthCondition): TableColumn<Row> {
   return {
     title: 'State',
     width: '7.5rem',

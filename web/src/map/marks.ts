@@ -1,9 +1,9 @@
 /** Things on a map. Marks that are near each other on the screen are drawn as one. */
 import type { Position } from '../../../src/core/model/service.ts';
-import type { Condition } from '../state/health.ts';
+import type { HealthCondition } from '../state/health.ts';
 import type { MapPoint } from './projection.ts';
 
-export interface MapMark extends Condition {
+export interface MapMark extends HealthCondition {
   /** Such as `garching/n2`. Marks that are drawn as one show the path that they share. */
   readonly name: string;
   readonly position: Position;

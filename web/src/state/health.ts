@@ -7,7 +7,7 @@ const HEALTH_LEVELS = ['idle', 'good', 'busy', 'warning', 'bad'] as const;
 export type HealthLevel = (typeof HEALTH_LEVELS)[number];
 
 /** The props of `Badge`. */
-export interface Condition {
+export interface HealthCondition {
   readonly health: HealthLevel;
   readonly label: string;
 }
@@ -38,7 +38,7 @@ const CHILDREN: Readonly<Record<ChildView['state'], HealthLevel>> = {
   used: 'idle',
 };
 
-export function childCondition({ state, summary }: ChildView): Condition {
+export function childCondition({ state, summary }: ChildView): HealthCondition {
   if (state === 'ready' && summary?.isDiskFull) return { health: 'warning', label: 'disk full' };
   return { health: CHILDREN[state], label: state };
 }
@@ -58,7 +58,7 @@ const INSTANCES: Readonly<Record<InstanceState, HealthLevel>> = {
   TERMINATED: 'idle',
 };
 
-export function instanceCondition({ state, ready }: InstanceView): Condition {
+export function instanceCondition({ state, ready }: InstanceView): HealthCondition {
   if (state === 'RUNNING' && !ready) return { health: 'warning', label: 'not ready' };
   return { health: INSTANCES[state], label: state.toLowerCase().replace('_', ' to ') };
 }
@@ -74,6 +74,6 @@ const SERVICES: Readonly<Record<ServiceView['phase'], HealthLevel>> = {
   TERMINATED: 'idle',
 };
 
-export function serviceCondition({ phase }: ServiceView): Condition {
+export function serviceCondition({ phase }: ServiceView): HealthCondition {
   return { health: SERVICES[phase], label: phase.toLowerCase() };
 }

@@ -31,7 +31,3 @@ export function nodeHref(path: string): string {
 export function clusterHref(path: string): string {
   return href('', '', path.split('/'));
 }
-
-export function navigate(address: string): void {
-  location.hash = address;
-}

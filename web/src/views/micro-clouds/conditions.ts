@@ -1,7 +1,7 @@
 /** The health of topologies, their clusters, and their operations. */
 import type { TopologyView } from '../../../../src/core/kinds/topology/schema.ts';
 import type { OperationView } from '../../../../src/core/model/operation.ts';
-import type { Condition, HealthLevel } from '../../state/health.ts';
+import type { HealthCondition, HealthLevel } from '../../state/health.ts';
 
 export type TopologyCluster = TopologyView['clusters'][number];
 
@@ -14,11 +14,11 @@ const TOPOLOGIES: Readonly<Record<TopologyView['phase'], HealthLevel>> = {
   ENDING: 'busy',
 };
 
-export function topologyCondition({ phase }: TopologyView): Condition {
+export function topologyCondition({ phase }: TopologyView): HealthCondition {
   return { health: TOPOLOGIES[phase], label: phase.toLowerCase() };
 }
 
-export function clusterCondition({ state }: TopologyCluster): Condition {
+export function clusterCondition({ state }: TopologyCluster): HealthCondition {
   return { health: state === 'ready' ? 'good' : 'busy', label: state };
 }
 
@@ -29,6 +29,6 @@ const OPERATIONS: Readonly<Record<OperationView['state'], HealthLevel>> = {
   FAILED: 'bad',
 };
 
-export function operationCondition({ state }: OperationView): Condition {
+export function operationCondition({ state }: OperationView): HealthCondition {
   return { health: OPERATIONS[state], label: state.toLowerCase().replace('_', ' ') };
 }

@@ -1,8 +1,8 @@
 /** Clusters and nodes as the rows of a tree. */
 import type { ChildView } from '../../../../src/core/model/views.ts';
-import { type Condition, childCondition, isProblem, severityOf } from '../../state/health.ts';
+import { childCondition, type HealthCondition, isProblem, severityOf } from '../../state/health.ts';
 
-export interface TreeRow extends Condition {
+export interface TreeRow extends HealthCondition {
   /** Such as `garching` or `garching/n2`. */
   readonly path: string;
   readonly isCluster: boolean;
@@ -50,7 +50,10 @@ export function buildTree(
 }
 
 /** A cluster that is ready shows the worst state of its nodes. */
-function clusterCondition(view: ChildView | undefined, nodes: readonly ChildView[]): Condition {
+function clusterCondition(
+  view: ChildView | undefined,
+  nodes: readonly ChildView[],
+): HealthCondition {
   if (view !== undefined && view.state !== 'ready') return childCondition(view);
   const problems = nodes.map(childCondition).filter(({ health }) => isProblem(health));
   const [worst] = problems.sort((a, b) => severityOf(b.health) - severityOf(a.health));

@@ -6,7 +6,7 @@ import { useAnswer } from '../../api/use-answer.ts';
 import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';
 import { ErrorNotice, Loading } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
-import type { Condition, HealthLevel } from '../../state/health.ts';
+import type { HealthCondition, HealthLevel } from '../../state/health.ts';
 import { href } from '../../state/router.ts';
 
 const RUNS_SHOWN = 200;
@@ -21,7 +21,7 @@ const STATES: Readonly<Record<TaskState, HealthLevel>> = {
   CANCELLED: 'idle',
 };
 
-export function runCondition({ state }: { readonly state: TaskState }): Condition {
+export function runCondition({ state }: { readonly state: TaskState }): HealthCondition {
   return { health: STATES[state], label: state.toLowerCase().replace('_', ' ') };
 }
 

@@ -10,7 +10,7 @@ import { linkColumn, stateColumn } from '../../components/columns.tsx';
 import { Columns, Facts, Page, Section } from '../../components/page.tsx';
 import { Empty, Loading } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
-import type { Condition } from '../../state/health.ts';
+import type { HealthCondition } from '../../state/health.ts';
 import { watched } from '../../state/live.ts';
 import { href } from '../../state/router.ts';
 import { Missing } from '../missing.tsx';
@@ -34,7 +34,7 @@ const QUEUE_COLUMNS: readonly TableColumn<QueueView>[] = [
   { title: 'Waiting', value: ({ waiting }) => waiting },
 ];
 
-function lastRunCondition({ lastRun }: TaskView): Condition {
+function lastRunCondition({ lastRun }: TaskView): HealthCondition {
   return lastRun ? runCondition(lastRun) : { health: 'idle', label: 'none' };
 }
 
