@@ -5,8 +5,8 @@ import { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ApiClient } from '../cli/api/api-client.ts';
 import { readManifests } from '../cli/manifest/read-manifests.ts';
+import { runtimesOf } from '../core/model/runtime-names.ts';
 import { type ServiceResource, serviceSchema } from '../core/model/service.ts';
-import { runtimesOf } from '../core/model/variants.ts';
 import type { InstanceView, ServiceView } from '../core/model/views.ts';
 import { EXAMPLES, EXAMPLES_DIRECTORY, RUNTIME_NEEDS } from './plan.ts';
 

@@ -24,8 +24,3 @@ export function plainSpecsOf(spec: ServiceSpec): readonly PlainSpec[] {
   known.set(spec, plain);
   return plain;
 }
-
-/** For a person to read: `process`, or `container,vm`. */
-export function runtimesOf(spec: ServiceSpec): string {
-  return spec.runtime ?? [...new Set(spec.variants.map(({ runtime }) => runtime))].join();
-}

@@ -1,5 +1,5 @@
+import { runtimesOf } from '../../model/runtime-names.ts';
 import { DEFAULT_MEMORY_BYTES } from '../../model/service.ts';
-import { runtimesOf } from '../../model/variants.ts';
 import type { ServiceView } from '../../model/views.ts';
 import { formatLabels, type KindColumn } from '../kind.ts';
 

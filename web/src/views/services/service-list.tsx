@@ -1,5 +1,5 @@
 /** All services of an orchestrator. */
-import { runtimesOf } from '../../../../src/core/model/variants.ts';
+import { runtimesOf } from '../../../../src/core/model/runtime-names.ts';
 import type { ServiceView } from '../../../../src/core/model/views.ts';
 import { ApplyButton } from '../../actions/apply-button.tsx';
 import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';

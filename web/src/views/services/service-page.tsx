@@ -1,5 +1,5 @@
 /** One service: its problems first, then its instances, users, versions and events. */
-import { runtimesOf } from '../../../../src/core/model/variants.ts';
+import { runtimesOf } from '../../../../src/core/model/runtime-names.ts';
 import './services.css';
 import { readableBytes, readableCpu } from '../../../../src/cli/output/amounts.ts';
 import { formatEndpoint, isOfService } from '../../../../src/cli/texts/services.ts';
