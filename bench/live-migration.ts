@@ -45,7 +45,7 @@ export const liveMigration: Bench = {
 async function move(deployment: Deployment, port: number) {
   const only = async () => {
     const [first, ...others] = await deployment.api('root').instances('counter');
-    return others.length === 0 && first;
+    return others.length === 0 && first?.state === 'RUNNING' && first;
   };
   const { id } = await deployment.until('one instance is left', only, 30_000);
   const user = requestAgainAndAgain(port);
