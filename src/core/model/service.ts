@@ -341,7 +341,7 @@ export const serviceSpecSchema = z.discriminatedUnion('runtime', specs, runtimeE
   (context) => {
     context.issues.push(...checkUserPorts(context.value), ...checkVolumes(context.value));
   },
-  // A cluster shows the specs of its parent, in which blobs have replaced the boot files.
+  // A spec from the parent has blobs in the place of its boot files. Clients have to read it.
   forManifests(z.superRefine((spec, { issues }) => void issues.push(...checkVm(spec)))),
 );
 

@@ -1,10 +1,16 @@
 import { describe, expect, it } from 'vitest';
+import { must } from '../base/assert.ts';
 import { missingContents, withContents } from '../orchestrator/contents.ts';
+import { serviceView } from '../orchestrator/service-views.ts';
+import { TestOrchestrator } from '../orchestrator/testing/site.ts';
+import { tolerant } from './compatibility.ts';
 import { featuresFor } from './features.ts';
 import { API_VERSION, serviceSchema, serviceSpecSchema } from './service.ts';
 import { readSpec, SPEC_FORMAT, writeSpec } from './stored-spec.ts';
 import { checkProgram, taskSpecSchema } from './task.ts';
 import { validate } from './validation.ts';
+import { serviceViewSchema } from './views.ts';
+import { WITHOUT_BOOT_FILES } from './vm.ts';
 
 function problemsOf(outcome: ReturnType<typeof validate>): readonly string[] {
   return outcome.ok ? [] : outcome.error.map(({ field, message }) => `${field}: ${message}`);
@@ -46,5 +52,18 @@ describe('the spec of a virtual machine', () => {
     expect(sent.blobs?.map(({ path }) => path)).toEqual(['kernel', 'disk']);
     expect(missingContents({ resource: () => undefined }, sent)).toEqual([]);
     expect(featuresFor(sent)).toContain('runtimes');
+  });
+
+  it('is readable in the services of a cluster, which has it from its parent', () => {
+    const declared = serviceSpecSchema.parse({ runtime: 'vm', kernel: 'linux' });
+    const blob = { sha256: 'a'.repeat(64), bytes: 1, folder: false };
+    const spec = withContents({ resource: () => ({ spec: blob }) }, declared);
+    const cluster = new TestOrchestrator();
+    cluster.fromParent({ id: 'vm-1', service: 'vm', spec });
+    const context = cluster.core.viewContext(cluster.nowMs);
+    const view = serviceView(must(context.state.services.get('parent:vm-1'), 'vm-1'), context);
+    const read = (sent: unknown) => validate(tolerant(serviceViewSchema), sent);
+    expect(read(view)).toMatchObject({ value: { spec: { kernel: 'linux' } } });
+    expect(problemsOf(read({ ...view, spec: { ...spec, ...WITHOUT_BOOT_FILES } }))).toEqual([]);
   });
 });
