@@ -128,6 +128,32 @@ test.each<[string, (site: TestOrchestrator) => void]>([
   expectStays(site, problem);
 });
 
+test('R4: a source that was silent does not displace the successor that has its guest', () => {
+  const site = transferringSite();
+  target(site, 'resumed');
+  site.pass(10_000, 'n2', 'n3');
+  expect(site.view('vm-1').state).toBe('LOST');
+  site.hello('n1', [reportOf('vm-1', 'RUNNING')], {}, ['process', 'vm']);
+  site.pass(1_000, ...NODES);
+  expect([site.on('n1'), site.on('n2')]).toEqual([[], ['vm-2']]);
+});
+
+test('R1: an update waits for the end of a live migration', () => {
+  const site = transferringSite();
+  source(site, 'left');
+  site.request({
+    type: 'applyService',
+    name: 'vm',
+    labels: {},
+    spec: { ...spec, env: { A: 'b' } },
+  });
+  target(site, 'resumed');
+  expect(Object.keys(site.states())).toEqual(['vm-1', 'vm-2']);
+  expect(site.on('n2')).toEqual(['vm-2']);
+  site.obey('n2');
+  expect(site.core.state.successorOf('vm-2')).toMatchObject({ generation: 2 });
+});
+
 test('a cancelled transfer ends with the report of the source', () => {
   const site = transferringSite();
   migrate(site, 'n1', false);

@@ -13,8 +13,8 @@
  *      after it was replaced (R4).
  *  R2. An instance has at most one successor.
  *  R3. Deciding again on the result of all decisions decides nothing.
- *  R4. When an instance returns after it was replaced, it stops if its successor is ready.
- *      Otherwise the successor stops.
+ *  R4. When an instance returns after it was replaced, it stops if its successor is ready or has
+ *      its guest. Otherwise the successor stops.
  *  R5. A full round ends. The remaining decisions are made in the next round, on what is true then.
  *  R6. No instance replaces a ready one before some instance of its version has been ready for
  *      `update.provenAfter`.
@@ -126,7 +126,8 @@ function markLost(plan: ServicePlan): void {
 /** R4. */
 function regainReturned(plan: ServicePlan, instance: InstanceRecord): void {
   const successor = plan.successors.get(instance.id);
-  if (successor && plan.isReady(successor)) {
+  // After a live migration, only the successor has the guest.
+  if (successor && (plan.isReady(successor) || instance.move?.live === 'switched')) {
     plan.stop(instance, 'replaced');
     return;
   }

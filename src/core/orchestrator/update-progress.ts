@@ -136,6 +136,7 @@ export function updateOutdated(plan: ServicePlan): void {
     one.replaces !== null && plan.find(one.replaces) ? 2 : Number(plan.isReady(one));
   const outdated = plan.kept
     .filter((one) => !plan.hasPresentVersion(one) && plan.isUpdatable(one))
+    .filter((one) => !isInLiveMove(plan, one))
     .toSorted((a, b) => turnOf(a) - turnOf(b));
   if (outdated.length === 0) return;
   let slots = slotsOf(plan);
@@ -164,6 +165,14 @@ export function updateOutdated(plan: ServicePlan): void {
     else plan.create(instance, { generation: service.generation });
     slots -= 1;
   }
+}
+
+/**
+ * The update waits for the end of the move. The guest may be at the successor already, so to stop
+ * the successor would leave the service without a running machine (R1).
+ */
+function isInLiveMove(plan: ServicePlan, { move, replaces }: InstanceRecord): boolean {
+  return (move?.live ?? plan.find(replaces ?? '')?.move?.live) !== undefined;
 }
 
 /** Whether it stands for several instances of a cluster, which updates them by itself. */
