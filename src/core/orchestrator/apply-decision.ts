@@ -17,7 +17,7 @@ import type { Decision } from './commands.ts';
 import { noteStop } from './instance-events.ts';
 import { awaitMachine, beginTransfer, endLiveMove, switchOver } from './live-move-requests.ts';
 import { describeTarget, type InstanceRecord, type MigrationTarget } from './records.ts';
-import { adoptInstance, finishService } from './services.ts';
+import { adoptInstance, finishService, reviseAssignment } from './services.ts';
 import type { OrchestratorState } from './state.ts';
 import { applyVerdict } from './versions.ts';
 import {
@@ -77,6 +77,7 @@ type InstanceDecision = Extract<
       | 'lose'
       | 'regain'
       | 'giveUpMove'
+      | 'forgetTarget'
       | 'beginTransfer'
       | 'switchOver'
       | 'adopt'
@@ -137,6 +138,10 @@ function changeInstance(
       break;
     case 'giveUpMove':
       giveUpMove(state, instance, decision.problem, changes);
+      break;
+    case 'forgetTarget':
+      forgetFinishedMove(state, instance);
+      reviseAssignment(state, instance, changes);
       break;
     case 'beginTransfer':
       beginTransfer(state, instance, decider.atMs, changes);

@@ -64,6 +64,8 @@ export type Decision =
   | { readonly do: 'regain'; readonly instance: string }
   /** There is no place for its successor, or the successor fails: the instance stays. */
   | { readonly do: 'giveUpMove'; readonly instance: string; readonly problem?: string }
+  /** It has arrived at a node of a cluster. From now on the cluster chooses its node. */
+  | { readonly do: 'forgetTarget'; readonly instance: string }
   /** Its successor waits for its virtual machine. */
   | { readonly do: 'beginTransfer'; readonly instance: string }
   /** Its successor has its virtual machine. */

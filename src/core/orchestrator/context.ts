@@ -9,6 +9,7 @@ import { ChangeFeed } from './change-feed.ts';
 import type { NewEvent } from './changes.ts';
 import { ClusterGossip } from './cluster-gossip.ts';
 import type { OrchestratorEffect, OrchestratorInit } from './contract.ts';
+import { GroupFeatures } from './group-features.ts';
 import { NodeUses } from './node-uses.ts';
 import { Observations } from './observations.ts';
 import { PublishedPorts } from './published-ports.ts';
@@ -29,6 +30,7 @@ export class OrchestratorContext {
   readonly state: OrchestratorState;
   readonly observations: Observations;
   readonly feed = new ChangeFeed();
+  readonly features = new GroupFeatures(this);
   readonly users: UserContext;
   /** What a cluster reports about the tasks of its parent. */
   readonly parentTasks: ParentReports;

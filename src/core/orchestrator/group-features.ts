@@ -3,20 +3,26 @@
  * entries of the log, which all replicas have to apply.
  */
 import { commonFeatures, type Feature, withFeatures } from '../model/features.ts';
-import type { OrchestratorContext } from './context.ts';
+import type { OrchestratorInit } from './contract.ts';
+import type { OrchestratorState } from './state.ts';
+
+export interface GroupFeaturesComponents {
+  readonly init: OrchestratorInit;
+  readonly state: OrchestratorState;
+}
 
 export class GroupFeatures {
-  readonly #context: OrchestratorContext;
+  readonly #components: GroupFeaturesComponents;
   #announced: readonly Feature[] = [];
 
-  constructor(context: OrchestratorContext) {
-    this.#context = context;
+  constructor(components: GroupFeaturesComponents) {
+    this.#components = components;
   }
 
   /** The version of this program with these features, for the parent. */
   announce(): string {
     this.#announced = this.#common();
-    return withFeatures(this.#context.init.software, this.#announced);
+    return withFeatures(this.#components.init.software, this.#announced);
   }
 
   /** Whether the parent has to learn more, after the upgrade of the last replica. */
@@ -29,7 +35,7 @@ export class GroupFeatures {
   }
 
   #common(): readonly Feature[] {
-    const { init, state } = this.#context;
+    const { init, state } = this.#components;
     const others = [...state.replicas.values()].filter(({ id }) => id !== init.replica?.id);
     return commonFeatures([
       withFeatures(init.software),

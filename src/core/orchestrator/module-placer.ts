@@ -13,7 +13,6 @@ import type { Candidate } from '../placement/requirement.ts';
 import { refusalsOf, type ScoredCandidate } from '../placement/scoring.ts';
 import type { OrchestratorContext } from './context.ts';
 import type { PlacementDemand } from './demands.ts';
-import { GroupFeatures } from './group-features.ts';
 import { ModuleScores } from './module-scores.ts';
 import type { ServiceRecord } from './records.ts';
 
@@ -23,11 +22,9 @@ export const EXCLUDED_BY_MODULE = 'is excluded by the policy module';
 export class ModulePlacer {
   readonly scores: ModuleScores;
   readonly #context: OrchestratorContext;
-  readonly #features: GroupFeatures;
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
-    this.#features = new GroupFeatures(context);
     this.scores = new ModuleScores(context);
   }
 
@@ -68,7 +65,10 @@ export class ModulePlacer {
     };
     const facts = { ...choice.facts, others: accepted.length - listed.length };
     // An older replica would compute the hash of the record without the facts of the module.
-    return ok({ ...choice, facts: this.#features.has('runtimes') ? { ...facts, module } : facts });
+    return ok({
+      ...choice,
+      facts: this.#context.features.has('runtimes') ? { ...facts, module } : facts,
+    });
   }
 }
 

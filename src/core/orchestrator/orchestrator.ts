@@ -44,7 +44,6 @@ import { OrchestratorContext } from './context.ts';
 import type { OrchestratorEffect, OrchestratorInit, OrchestratorInput } from './contract.ts';
 import { DecisionRounds } from './decision-rounds.ts';
 import { FormationRounds } from './formation-rounds.ts';
-import { GroupFeatures } from './group-features.ts';
 import type { LeadershipRole } from './leadership-role.ts';
 import { ModulePlacer } from './module-placer.ts';
 import { type RebalanceSurvey, surveyForRebalance } from './movable-instances.ts';
@@ -80,7 +79,6 @@ export class Orchestrator {
   readonly #parentReport: ClusterStatus;
   readonly #snapshots: Snapshots;
   readonly #role: LeadershipRole;
-  readonly #features: GroupFeatures;
   readonly #children: ChildSessions;
   readonly #siblings: SiblingGrids;
   readonly #readers: ChangeReaders;
@@ -94,7 +92,6 @@ export class Orchestrator {
     const isOnDemand = init.leading === 'on-demand';
     const context = new OrchestratorContext(init);
     this.#context = context;
-    this.#features = new GroupFeatures(context);
     const module = init.hasPolicyModule ? new ModulePlacer(context) : null;
     this.#placer = new Placer(context.state, context.observations, init, module);
     this.#placer.subscribeTo(context.feed);
@@ -358,7 +355,7 @@ export class Orchestrator {
   #uplinkOpened(session: string): void {
     const hello = this.#parent.opened(session, () => this.#statusForParent(), this.#context.nowMs);
     if (!hello) return;
-    const software = this.#features.announce();
+    const software = this.#context.features.announce();
     this.#context.emit({ type: 'sendToParent', message: { ...hello, software } });
   }
 
@@ -383,7 +380,7 @@ export class Orchestrator {
     this.#siblings.timePassed();
     this.#context.readings.timePassed(nowMs);
     this.#role.requestLeadForParent?.();
-    if (this.#parent.isOpen && this.#features.areNew)
+    if (this.#parent.isOpen && this.#context.features.areNew)
       this.#context.emit({ type: 'restartUplink', reason: 'all replicas are upgraded' });
     this.#queue.timePassed(nowMs);
     this.#formationRounds.timePassed();

@@ -9,6 +9,7 @@ import type { ServiceSpec } from '../model/service.ts';
 import type { RefusalView } from '../model/views.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { Decision } from './commands.ts';
+import type { GroupFeatures } from './group-features.ts';
 import { EXCLUDED_BY_MODULE } from './module-placer.ts';
 import type { ModuleScores } from './module-scores.ts';
 import type { Observations } from './observations.ts';
@@ -26,6 +27,7 @@ export interface ReconcileQueueComponents {
   readonly observations: Observations;
   readonly feed: ChangeFeed;
   readonly users: UserContext;
+  readonly features: Pick<GroupFeatures, 'has'>;
   /** Changes with time. */
   readonly isParentConnected: boolean;
 }
@@ -163,6 +165,7 @@ export class ReconcileQueue {
         },
         users: this.#components.users,
         isParentConnected: this.#components.isParentConnected,
+        hasFeature: (feature) => this.#components.features.has(feature),
         fitsInPlaceOf: (successor, old) => this.#fitsInPlaceOf(successor, old),
         isAwaitingScores: () => this.#scores?.isWaiting(key) ?? false,
         placesOf: (spec) => this.#placer.placesOf(spec),

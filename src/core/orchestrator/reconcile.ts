@@ -67,6 +67,7 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   adoptSameProgram(plan);
   advanceLiveMoves(plan);
   finishReplacements(plan);
+  forgetTargets(plan);
   beginMoves(plan);
   if (isForEachPlace(plan.spec)) matchPlaces(plan);
   else matchCount(plan);
@@ -156,6 +157,19 @@ function keepUsedVolumes(plan: ServicePlan): void {
     if (unusedVolumes(state, instance).length === 0) continue;
     if (observations.reportOf(instance)?.state === 'RUNNING')
       plan.decisions.push({ do: 'keepVolumes', instance: instance.id });
+  }
+}
+
+/**
+ * The assignment of a cluster names the node to which the user has moved an instance. After the
+ * move, this would keep the cluster from draining the node, and from replacing the instance.
+ */
+function forgetTargets(plan: ServicePlan): void {
+  const { state, hasFeature } = plan.context;
+  for (const { child, id, replaces, target } of plan.kept) {
+    if (!target?.node || plan.find(replaces ?? '')) continue;
+    if (state.children.get(child ?? '')?.record.kind === 'cluster' && hasFeature('runtimes'))
+      plan.decisions.push({ do: 'forgetTarget', instance: id });
   }
 }
 

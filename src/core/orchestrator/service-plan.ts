@@ -3,6 +3,7 @@
  * far, and what the instances will be if all of it is committed.
  */
 import { must } from '../base/assert.ts';
+import type { Feature } from '../model/features.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { mayHaveWork } from './children.ts';
 import type { Decision } from './commands.ts';
@@ -43,6 +44,8 @@ export interface ReconcileContext {
   /** For self-organising services. */
   readonly users: UserContext;
   readonly isParentConnected: boolean;
+  /** Whether all replicas have the feature, and so can apply its decisions. */
+  readonly hasFeature: (feature: Feature) => boolean;
   /** Returns each number once in a round. */
   readonly nextNumber: () => number;
   /** After this many decisions, no further place is searched for in this round (R5). */
