@@ -7,7 +7,7 @@ export interface NodePlatform {
   readonly runtimes: readonly string[];
 }
 
-/** The first one that the node can run. */
+/** The first variant that the node can run. */
 export function chooseVariant(
   variants: readonly Variant[],
   node: NodePlatform,

@@ -1,6 +1,6 @@
 /**
  * Plans the moves of `tendril rebalance` (ADR 0040). It takes one instance after the other off its
- * child, and puts it on another child if placement prefers that one, until no instance moves.
+ * child, and puts it on another child if placement prefers that child, until no instance moves.
  *
  * Measured load does not count: it changes with each move, so the plans would never end. The
  * policies that pack move nothing, because they would chase the instances of those that spread.
