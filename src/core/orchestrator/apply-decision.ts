@@ -116,12 +116,7 @@ function changeInstance(
     case 'stop':
       if (instance.leaving !== null && !isHurried(instance, decision)) return;
       if (decision.leaving === 'idle' && isNeeded(state, instance)) return;
-      noteStop(state, instance, decision.leaving, changes);
-      leaveVolumes(state, instance, false);
-      instance.leaving = decision.leaving;
-      redirectUsers(state, instance);
-      if (decision.leaving === 'idle') endIdle(state, instance);
-      removeFromDesiredState(state, instance, changes, decision);
+      stopInstance(state, instance, decision, changes);
       break;
     case 'forget':
       if (instance.leaving === null) return;
@@ -164,6 +159,20 @@ function changeInstance(
   changes.changedServices.add(instance.service);
   changes.changedInstances.add(instance.id);
   if (instance.replaces !== null) changes.changedInstances.add(instance.replaces);
+}
+
+function stopInstance(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  decision: Extract<Decision, { do: 'stop' }>,
+  changes: Changes,
+): void {
+  noteStop(state, instance, decision.leaving, changes);
+  leaveVolumes(state, instance, false);
+  instance.leaving = decision.leaving;
+  redirectUsers(state, instance);
+  if (decision.leaving === 'idle') endIdle(state, instance);
+  removeFromDesiredState(state, instance, changes, decision);
 }
 
 /** It waits for the last user, and now has to end at once. */

@@ -181,7 +181,7 @@ class Rebalancer {
   #move({ child: from, distribution }: Stay, { child: to, reason }: BetterPlace): boolean {
     const { before, counts, demand, reasons } = distribution;
     const changeAt = (child: string) => (counts.get(child) ?? 0) - (before.get(child) ?? 0);
-    // An instance that has just arrived moves on for free, and one that returns saves a move.
+    // A second step of the same instance is no further move. A step back cancels its move.
     const cost = Number(changeAt(from) <= 0) - Number(changeAt(to) < 0);
     if (this.#moves + cost > this.#input.maxMoves) return false;
     this.#moves += cost;
