@@ -115,8 +115,13 @@ export class HealthChecks {
   ): string | null {
     const { health } = instance;
     const check = health?.checks.find((one) => one.request === request);
-    if (health === null || check === undefined || instance.isBusy) return null;
+    if (health === null || check === undefined) return null;
     check.request = null;
+    if (instance.isBusy) {
+      // The process may run on, as at the end of a live migration. Then it is checked again.
+      check.nextAtMs = nowMs;
+      return null;
+    }
     if (outcome === 'passed') {
       check.failures = 0;
       this.#passed(instance, check, nowMs);

@@ -63,6 +63,20 @@ test('a target is checked only when its guest runs', () => {
   expect(node.stateOf(id)).toBe('RUNNING');
 });
 
+test('a check is repeated if its answer arrives while the order ends', () => {
+  const node = nodeWith(TARGET);
+  enter(node, 'resumed');
+  node.pass(100);
+  const request = node.effects.findLast((effect) => effect.type === 'checkHealth')?.request ?? 0;
+  node.want([vm()]);
+  node.step({ type: 'healthChecked', id, request, outcome: 'passed', problem: '' });
+  node.step({ type: 'migrationEnded', id, isRunning: true });
+  node.pass(1_000);
+  const again = node.effects.findLast((effect) => effect.type === 'checkHealth')?.request ?? 0;
+  node.step({ type: 'healthChecked', id, request: again, outcome: 'passed', problem: '' });
+  expect(node.stateOf(id)).toBe('RUNNING');
+});
+
 test('a target that is given up is killed, and its guest is not continued', () => {
   const node = nodeWith(TARGET);
   enter(node, 'received');
