@@ -2,11 +2,12 @@
  * The file with the exit code of a program that ends, `<folder>/exit`. The shell around the program
  * writes it (exec-chain.ts), so it is there although tendril did not run at that time.
  */
-import { chmodSync, chownSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import type { RuntimeExit } from '../../ports/runtime.ts';
 import type { NativeInstance } from './instance.ts';
+import { readStart } from './instance-files.ts';
 import { fileFailure } from './io-errors.ts';
 import type { InstanceFolders, RunAs } from './launcher.ts';
 import { exitOf, type InstanceRun, killReason, unwitnessedExit } from './run.ts';
@@ -14,6 +15,8 @@ import { exitOf, type InstanceRun, killReason, unwitnessedExit } from './run.ts'
 export const EXIT_FILE = 'exit';
 /** Shells report the end by signal n as exit code 128 + n. */
 const SIGNAL_BASE = 128;
+/** More than a line with a code has. */
+const READ_BYTES = 8;
 
 /**
  * Returns its path in the mount namespace of the instance. The instance's user may only write to
@@ -65,12 +68,8 @@ function readExit(
 
 /** Null if none was written. */
 export function readExitCode({ own }: InstanceFolders): number | null {
-  try {
-    const text = readFileSync(join(own, EXIT_FILE), 'utf8');
-    return /^\d{1,3}\n$/.test(text) ? Number(text) : null;
-  } catch {
-    return null;
-  }
+  const text = readStart(join(own, EXIT_FILE), READ_BYTES)?.toString() ?? '';
+  return /^\d{1,3}\n$/.test(text) ? Number(text) : null;
 }
 
 /** For a program that was killed before it could write its code. */

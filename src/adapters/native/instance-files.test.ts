@@ -7,10 +7,13 @@ import {
   readFileSync,
   rmSync,
   symlinkSync,
+  truncateSync,
+  writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { EXIT_FILE, readExitCode } from './exit-file.ts';
 import { writeInstanceFiles } from './instance-files.ts';
 
 let folder: string;
@@ -34,6 +37,18 @@ test('writes only changed files', () => {
   ]);
   expect(readFileSync(join(folder, 'conf/a'), 'utf8')).toBe('3');
   expect(readdirSync(join(folder, 'conf'))).toEqual(['a']);
+});
+
+test('reads only the start of a file that the instance has made huge', () => {
+  for (const name of ['a', EXIT_FILE]) {
+    writeFileSync(join(folder, name), '1\n');
+    truncateSync(join(folder, name), 2 ** 28);
+  }
+  const readBytes = () => Number(/rchar: (\d+)/.exec(readFileSync('/proc/self/io', 'utf8'))?.[1]);
+  const before = readBytes();
+  expect(writeInstanceFiles(folder, [file('a', '1\n')], null)).toHaveLength(1);
+  expect(readExitCode({ own: folder, work: folder })).toBeNull();
+  expect(readBytes() - before).toBeLessThan(2 ** 27);
 });
 
 test('follows no link of the instance', () => {

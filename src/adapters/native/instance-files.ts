@@ -11,7 +11,7 @@ import {
   fchownSync,
   mkdirSync,
   openSync,
-  readFileSync,
+  readSync,
   renameSync,
   symlinkSync,
   unlinkSync,
@@ -88,7 +88,8 @@ function inFolderOf<T>(
 
 /** Returns false if the file has this text already. */
 function writeFile(folder: number, name: string, text: string, owner: FileOwner | null): boolean {
-  if (readOrNull(at(folder, name)) === text) return false;
+  const bytes = Buffer.from(text);
+  if (readStart(at(folder, name), bytes.length + 1)?.equals(bytes)) return false;
   const draft = draftOf(folder, name);
   const file = openSync(
     draft,
@@ -97,7 +98,7 @@ function writeFile(folder: number, name: string, text: string, owner: FileOwner 
   );
   try {
     if (owner) fchownSync(file, owner.uid, owner.gid);
-    writeFileSync(file, text);
+    writeFileSync(file, bytes);
     renameSync(draft, at(folder, name));
   } catch (error) {
     unlinkSync(draft);
@@ -148,11 +149,16 @@ export function at(folder: number, name: string): string {
   return `/proc/self/fd/${folder}/${name}`;
 }
 
-function readOrNull(path: string): string | null {
+/**
+ * At most `length` bytes; null if the file cannot be read. An instance can give a file any size
+ * without using its disk, so tendril never reads all of it.
+ */
+export function readStart(path: string, length: number): Buffer | null {
   try {
     const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     try {
-      return readFileSync(file, 'utf8');
+      const bytes = Buffer.alloc(length);
+      return bytes.subarray(0, readSync(file, bytes, 0, length, 0));
     } finally {
       closeSync(file);
     }

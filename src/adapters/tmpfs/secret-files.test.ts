@@ -1,4 +1,12 @@
-import { existsSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import {
+  existsSync,
+  lstatSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -43,6 +51,15 @@ test('a change writes only changed files, removes others, and keeps the folder',
   const { source = '' } = after.folders[0] ?? {};
   expect(readdirSync(source).sort()).toEqual(['a', 'c']);
   expect(readFileSync(join(source, 'c'), 'utf8')).toBe('3');
+});
+
+test('reads only the start of a file that the instance has made huge', () => {
+  const write = () => files.write('web-1', [file('conf/a', '1')], OWNER);
+  truncateSync(join(write().folders[0]?.source ?? '', 'a'), 2 ** 28);
+  const readBytes = () => Number(/rchar: (\d+)/.exec(readFileSync('/proc/self/io', 'utf8'))?.[1]);
+  const before = readBytes();
+  expect(write().changed).toHaveLength(1);
+  expect(readBytes() - before).toBeLessThan(2 ** 27);
 });
 
 test('removes the files of a stopped instance, and after a restart those of unknown instances', () => {

@@ -17,7 +17,7 @@ import {
   fstatSync,
   openSync,
   readdirSync,
-  readFileSync,
+  readSync,
   renameSync,
   rmSync,
   writeFileSync,
@@ -101,7 +101,11 @@ function hasContent(path: string, text: string, uid: number): boolean {
   try {
     const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     try {
-      return fstatSync(file).uid === uid && readFileSync(file, 'utf8') === text;
+      // Its owner can also give it any size.
+      const expected = Buffer.from(text);
+      const found = Buffer.alloc(expected.length + 1);
+      const length = readSync(file, found, 0, found.length, 0);
+      return fstatSync(file).uid === uid && found.subarray(0, length).equals(expected);
     } finally {
       closeSync(file);
     }
