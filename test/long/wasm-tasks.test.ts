@@ -30,7 +30,7 @@ let count = 0;
 const listeners = new Map<string, (exit: RuntimeExit) => void>();
 
 async function open(): Promise<void> {
-  tasks = new WasmTasks({ clock }, { directory, nodeUid });
+  tasks = new WasmTasks({ clock }, { directory, nodeUid, isIsolationOptional: true });
   await tasks.open({ exited: (id, ended) => listeners.get(id)?.(ended) });
 }
 
@@ -169,6 +169,32 @@ test('a module cannot leave its folder', async () => {
       .map((path) => `(call $count (i32.const 1) "" ${openToRead(path)})`)
       .join('')}`);
   expect(await run(store(module))).toMatchObject({ exitCode: 0, output: '0\n0\n0\n' });
+});
+
+test('a module without a user of its own cannot climb to the output of another task', async () => {
+  const other = await start(store(wasmProgram(print('secret'))));
+  await other.ended;
+  const openBelow = (path: string, rights = 0x2000) => `
+    (i32.store (i32.const 12) (i32.const 0))
+    (drop (call $path_open (local.get $n) (i32.const 0) "${path}" (i32.const 0)
+      (i64.const ${rights}) (i64.const 0x2002) (i32.const 0) (i32.const 12)))
+    (local.set $n (i32.load (i32.const 12)))`;
+  // Node takes `work..` for a path below `work`, and opens `work/..`.
+  const climb = ['.', '../work..', `../task-${count + 1}..`];
+  const module = wasmProgram(`
+    (drop (call $path_create_directory (i32.const 3) "folder"))
+    (call $count (i32.const 1) "inside " ${create('folder/../inside')})
+    (local.set $n (i32.const 3))
+    ${climb.map((path) => openBelow(path)).join('')}
+    ${openBelow(`${other.id}/output.log`, 2)}
+    (call $copy (local.get $n) (i32.const 1))`);
+  expect(await run(store(module), { isolation: 'none' })).toMatchObject({ output: 'inside 4\n' });
+});
+
+test('a module cannot open the debugger of its process by a signal', async () => {
+  const SIGUSR1 = 10;
+  const module = wasmProgram(`(call $exit (call $proc_raise (i32.const ${SIGUSR1})))`);
+  expect(await run(store(module))).toMatchObject({ exitCode: 58 });
 });
 
 test('a module that allocates without end is killed, and the next task runs', async () => {

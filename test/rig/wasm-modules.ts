@@ -16,6 +16,7 @@ const WASI_CALLS = {
   path_open: 'i32 i32 i32 i32 i32 i64 i64 i32 i32',
   path_symlink: 'i32 i32 i32 i32 i32',
   poll_oneoff: 'i32 i32 i32 i32',
+  proc_raise: 'i32',
 };
 
 /** The memory has arguments of calls below 1024, texts from there on, and a buffer from here. */

@@ -31,6 +31,12 @@ interface ModuleExit {
   readonly problem: string;
 }
 
+type WasiCalls = Readonly<Record<string, (...values: unknown[]) => unknown>>;
+
+interface ModuleMemory {
+  readonly buffer: ArrayBuffer;
+}
+
 /** Node has this object, but its types come only with those of browsers. */
 declare const WebAssembly: {
   readonly Module: {
@@ -38,7 +44,7 @@ declare const WebAssembly: {
     imports(module: object): { readonly module: string; readonly name: string }[];
     exports(module: object): { readonly name: string; readonly kind: string }[];
   };
-  readonly Instance: new (module: object, imports: object) => object;
+  readonly Instance: new (module: object, imports: object) => { exports: { memory: ModuleMemory } };
   readonly Memory: new (size: { initial: number }) => object;
 };
 
@@ -51,6 +57,8 @@ export function hostScript(): string {
     compile,
     runModule,
     instantiate,
+    checkPaths,
+    staysBelow,
     openLinks,
   ];
   const modules = ['fs', 'net', 'readline', 'wasi'].map(
@@ -170,6 +178,8 @@ function runModule(
     },
     // A link could lead out of the folder. 58 is `notsup`.
     path_symlink: () => 58,
+    // SIGUSR1 would open the debugger of Node to all users of the machine.
+    proc_raise: () => 58,
   });
   let exitCode: number;
   let problem = '';
@@ -190,13 +200,54 @@ function runModule(
 }
 
 /** Returns the instance, or why there is none. */
-function instantiate(module: object | string, calls: object): object | string {
+function instantiate(module: object | string, calls: WasiCalls): object | string {
   if (typeof module === 'string') return module;
   try {
-    return new WebAssembly.Instance(module, { wasi_snapshot_preview1: calls });
+    let memory: ModuleMemory | undefined;
+    const imports = { wasi_snapshot_preview1: checkPaths(calls, () => memory) };
+    const instance = new WebAssembly.Instance(module, imports);
+    memory = instance.exports.memory;
+    return instance;
   } catch (error) {
     return String(error);
   }
+}
+
+/**
+ * Node only compares the beginnings of paths. So it takes `../work..` for a path below `work`, and
+ * opens the folder above. These calls refuse each path that leaves the folder of its descriptor.
+ */
+function checkPaths(calls: WasiCalls, memoryOf: () => ModuleMemory | undefined): WasiCalls {
+  // The parameters that are the address of a path. The next one is its length.
+  const addresses = {
+    ...{ path_create_directory: [1], path_remove_directory: [1], path_unlink_file: [1] },
+    ...{ path_filestat_get: [2], path_filestat_set_times: [2], path_open: [2] },
+    ...{ path_link: [2, 5], path_readlink: [1], path_rename: [1, 4] },
+  };
+  const checked = Object.entries(addresses).map(([name, places]) => {
+    const call = (...values: unknown[]) => {
+      const memory = Buffer.from(memoryOf()?.buffer ?? new ArrayBuffer(0));
+      const paths = places.map((at) => {
+        const start = Number(values[at]) >>> 0;
+        return memory.toString('latin1', start, start + (Number(values[at + 1]) >>> 0));
+      });
+      // 76 is `notcapable`.
+      return paths.every(staysBelow) ? calls[name]?.(...values) : 76;
+    };
+    return [name, call];
+  });
+  return { ...calls, ...Object.fromEntries(checked) };
+}
+
+function staysBelow(path: string): boolean {
+  if (path.startsWith('/') || path.includes('\0')) return false;
+  let depth = 0;
+  for (const name of path.split('/')) {
+    if (name === '..') depth -= 1;
+    else if (name !== '' && name !== '.') depth += 1;
+    if (depth < 0) return false;
+  }
+  return true;
 }
 
 /**
