@@ -33,6 +33,7 @@ export async function acceptFromQemu(
   const folder = openSync(own, 'r');
   const path = `/proc/self/fd/${folder}/${name}`; // short enough, wherever the data directory is
   const server = createServer({ allowHalfOpen: true }).once('connection', accept);
+  server.maxConnections = 1; // others would stay open, and use up the descriptors of tendril
   try {
     rmSync(path, { force: true });
     await once(server.listen(path), 'listening');
