@@ -101,6 +101,20 @@ test('a panic and a crash are failures, and do not count for the next run', asyn
   expect(await runToEnd(files.unikernel(powerOff))).toMatchObject({ exitCode: 0 });
 });
 
+test('a guest that causes events without end does not fill the disk', async () => {
+  // mov dx, 0x505; mov al, 2; out dx, al; jmp back. So it tells `pvpanic` of a crash kernel.
+  await node.start('guest-1', files.unikernel(Buffer.from('66ba0505b002eeebfd', 'hex')));
+  await until('most of its events take no space', () => {
+    const { blocks, size } = statSync(join(node.directory, 'guest-1/qemu-events.out'));
+    return size > 2 ** 20 && blocks * 512 < size / 2;
+  });
+});
+
+test('a damaged image fails with the problem that QEMU has found', async () => {
+  const disk = files.add(Buffer.from('QFI\xfb'.padEnd(512, '\0'), 'latin1'));
+  expect((await runToEnd({ runtime: 'vm', disk }))?.reason).toMatch(/spec.disk: .*qcow2 version/);
+});
+
 test('Linux with too little memory is refused', async () => {
   await expect(node.start('guest-1', { ...files.linux(''), resources: {} })).rejects.toThrow(
     /spec.resources.memory: this kernel needs more than \d+Mi/,

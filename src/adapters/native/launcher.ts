@@ -55,6 +55,8 @@ export interface Launcher {
   closedPorts?(instance: NativeInstance, ports: readonly PortSpec[]): Promise<readonly string[]>;
   /** For a process whose exit code is not that of its program. */
   explainExit?(exit: RuntimeExit, folders: InstanceFolders): RuntimeExit;
+  /** For a process that writes files besides its output. Called with each check of the output. */
+  trimFiles?(folders: InstanceFolders): void;
 }
 
 /** A launcher that loads its code at the first start, so that an idle node does not hold it. */

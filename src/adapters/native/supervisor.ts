@@ -366,6 +366,7 @@ export class NativeRuntime implements Runtime {
       ({ run }) => run !== null && run.exit === null,
     );
     if (this.#closed || running.length === 0) return;
+    for (const { folders } of running) this.#launcher.trimFiles?.(folders);
     this.#logChecks.start();
     if (running.some(({ run }) => run?.child === null))
       this.#cancelPoll ??= this.#clock.startTimer(POLL_MS, () => {

@@ -10,6 +10,8 @@ export const vmLimits = {
   vmProcessors: 64,
   /** One message of QEMU. Protects the memory of the node from a guest that has taken QEMU over. */
   qmpMessageBytes: 1024 * 1024,
+  /** The stored events of QEMU, and its errors. Protects the disk from a guest that causes many. */
+  qemuOutputBytes: 256 * 1024,
   /** Time for an answer of QEMU. Protects tendril from a QEMU that hangs. */
   qmpReplyTimeoutMs: 30_000,
 } as const;

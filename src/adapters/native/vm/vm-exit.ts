@@ -5,8 +5,9 @@
  *   2n + 1  the guest has written n to `isa-debug-exit`
  *   1       also: QEMU has failed. Only then it has written an error.
  */
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
+import { limits } from '../../../core/base/limits.ts';
 import type { RuntimeExit } from '../../../ports/runtime.ts';
 import type { InstanceFolders } from '../launcher.ts';
 
@@ -25,6 +26,8 @@ export const LOG_FILE = 'output.log';
 const TAIL_BYTES = 16 * 1024;
 /** Higher codes stand for signals. */
 const EXIT_CODE_MAX = 127;
+/** The unit of `blocks` in stat(2). */
+const BLOCK_BYTES = 512;
 
 export function guestExit(exit: RuntimeExit, { own }: InstanceFolders): RuntimeExit {
   const { exitCode } = exit;
@@ -36,10 +39,27 @@ export function guestExit(exit: RuntimeExit, { own }: InstanceFolders): RuntimeE
   const error = readTail(join(own, ERRORS_FILE))
     .split('\n')
     .find((line) => line !== '' && !/warning/i.test(line));
-  if (exitCode === 1 && error !== undefined)
-    return { exitCode, reason: error.replace(/[^ -~]/g, '').slice(0, 200) };
+  if (exitCode === 1 && error !== undefined) {
+    // QEMU repeats the option before the problem, and that of the disk is long.
+    const reason = error.replace(/[^ -~]/g, '').replace(/-blockdev \{.*?\}: /, 'spec.disk: ');
+    return { exitCode, reason: reason.slice(0, 200) };
+  }
   const code = (exitCode - 1) / 2;
   return { exitCode: code, reason: `exited with code ${code}` };
+}
+
+/**
+ * A guest can cause events and errors without end. QEMU goes on at its old position, so an emptied
+ * file keeps its size, but takes no space.
+ */
+export function trimQemuFiles({ own }: InstanceFolders): void {
+  for (const name of [ERRORS_FILE, `${EVENTS_FILES}.out`])
+    try {
+      const path = join(own, name);
+      if (statSync(path).blocks * BLOCK_BYTES > limits.qemuOutputBytes) truncateSync(path);
+    } catch {
+      // The disk may fail for a while. The next check tries again.
+    }
 }
 
 /** Null if the guest has powered off. */

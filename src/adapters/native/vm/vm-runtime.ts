@@ -8,7 +8,7 @@ import { findExecutable } from '../executable.ts';
 import type { Launcher } from '../launcher.ts';
 import { type NativeComponents, type NativeInit, NativeRuntime } from '../supervisor.ts';
 import type { QemuLauncher } from './qemu-launcher.ts';
-import { guestExit } from './vm-exit.ts';
+import { guestExit, trimQemuFiles } from './vm-exit.ts';
 
 export type GuestArchitecture = 'x86_64' | 'aarch64';
 
@@ -67,6 +67,7 @@ export function createVmRuntime(
     askToStop: async (...request) => (await load()).pressPowerButton(...request),
     closedPorts: async (...request) => (await load()).closedPorts(...request),
     explainExit: guestExit,
+    trimFiles: trimQemuFiles,
   };
   return new NativeRuntime(launcher, components, init);
 }
