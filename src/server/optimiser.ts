@@ -3,7 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 
 /** For an orchestrator, and for a worker that passes connections on. The compilers take 5 MB. */
 export function allowOptimiser(): void {
-  setFlagsFromString('--opt --sparkplug');
+  setFlagsFromString('--opt --sparkplug --no-optimize-for-size');
 }
 
 /** For an orchestrator. Its young generation may grow to 32 MB, so it collects less often. */
