@@ -67,6 +67,17 @@ const answer =
   (_, response) =>
     response.end(JSON.stringify(body));
 
+it('a WebSocket with an invalid address leaves no timer that would end the process', async () => {
+  const transport = connect('https://127.0.0.1:1');
+  await import('./web-socket.ts');
+  const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
+  const before = timers();
+  await expect(transport.openSocket('/v1/debug/web/exec#x', () => null)).rejects.toThrow(
+    'fragment',
+  );
+  expect(timers()).toBeLessThanOrEqual(before);
+});
+
 describe('a request whose answer is lost', () => {
   it('is sent again with the same key; other requests have other keys', async () => {
     const keys: unknown[] = [];

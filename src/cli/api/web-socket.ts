@@ -34,7 +34,6 @@ export function openWebSocket<T>(
       progress.timeout = `no ${missing} within ${ms / 1000} s`;
       end();
     }, ms);
-  let timer = startTimer(connectMs, 'connection');
   const socket = new WebSocket(url, {
     ...{ ...SOCKET_OPTIONS, agent, headers: { authorization: `Bearer ${token}` } },
     // The request is sent as soon as the handshake of TLS is complete.
@@ -45,6 +44,8 @@ export function openWebSocket<T>(
         timer = startTimer(answerMs, 'answer');
       }),
   });
+  // Only now: the constructor throws if the URL is not valid, and then there is nothing to end.
+  let timer = startTimer(connectMs, 'connection');
   if (signal.aborted) end();
   signal.addEventListener('abort', end, { once: true });
   socket.once('close', () => signal.removeEventListener('abort', end));
