@@ -85,6 +85,11 @@ describe('nodes of clusters', () => {
     ]);
   });
 
+  test('a node with a path of thousands of levels is not listed', async () => {
+    lab.backend.putChild(`${'a/'.repeat(20_000)}n3`, 'node');
+    expect((await call(root, '/v1/nodes?recursive=true')).json.items).toHaveLength(3);
+  });
+
   test('a silent cluster at a lower level does not prevent the answers above', async () => {
     garching.backend.dialling.set('lab', () => {
       setImmediate(() => garchingClock.advance(10_000));
@@ -288,6 +293,32 @@ describe("a cluster's own API", () => {
     expect((await lines.next()).value).toBe('one\n');
     await garching.close();
     await expect(lines.next()).rejects.toThrow('aborted');
+  });
+
+  test.each([
+    ['200 OK', 200],
+    ['307 Moved', 307],
+    ['099 Odd', 502],
+  ])('a browser neither runs, stores nor follows an answer %s', async (line, status) => {
+    const head = [
+      ...[`HTTP/1.1 ${line}`, 'Content-Type: text/html', 'Content-Length: 0'],
+      ...['Cache-Control: public', 'Set-Cookie: a=b', 'Location: /v1/tokens'],
+    ];
+    root.backend.dialling.set('garching', () => {
+      const [near, far] = connection();
+      far.once('data', () => far.end(`${head.join('\r\n')}\r\n\r\n`));
+      return Promise.resolve(near);
+    });
+    const { headers, statusCode } = await response(
+      begin(root, '/v1/clusters/garching/api/status').end(),
+    );
+    expect(statusCode).toBe(status);
+    expect(headers).toMatchObject({
+      'cache-control': 'no-store',
+      'content-security-policy': "sandbox; default-src 'none'",
+      'x-content-type-options': 'nosniff',
+    });
+    expect([headers['set-cookie'], headers.location]).toEqual([undefined, undefined]);
   });
 
   test('a silent cluster causes a timeout', async () => {

@@ -4,6 +4,7 @@
  */
 
 import type * as z from 'zod/mini';
+import { limits } from '../core/base/limits.ts';
 import { isConnected } from '../core/model/child-state.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError, type ErrorDetail, withoutTitle } from '../core/model/errors.ts';
@@ -44,8 +45,10 @@ export async function nodesBelow(
 ): Promise<NodeList> {
   const request = { path: '/v1/nodes', schema: nodeListSchema, withinMs, signal };
   const { lists, unanswered } = await listsBelow(context, request);
+  // Clients build a tree from the paths. Thousands of levels would end the view of all clusters.
+  const isPossible = ({ name }: ChildView) => name.length <= limits.nodePathLength;
   return {
-    items: lists.flatMap(({ cluster, list }) => inCluster(cluster, list.items)),
+    items: lists.flatMap(({ cluster, list }) => inCluster(cluster, list.items.filter(isPossible))),
     unanswered,
   };
 }

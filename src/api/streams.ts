@@ -13,6 +13,16 @@ export interface StreamLimits {
   readonly openStreamsPerToken: number;
 }
 
+/**
+ * Children and instances choose the type and the text of their answers, and this origin holds the
+ * token of the dashboard. So no browser may run an answer, and no cache may store it.
+ */
+const INERT_HEADERS = {
+  'cache-control': 'no-store',
+  'content-security-policy': "sandbox; default-src 'none'",
+  'x-content-type-options': 'nosniff',
+};
+
 export class OpenStreams {
   readonly #limits: StreamLimits;
   /** Each with the token of its user. */
@@ -72,7 +82,8 @@ export async function sendStream(
   signal: AbortSignal,
 ): Promise<void> {
   reply.hijack();
-  reply.raw.writeHead(status, headers);
+  // A child may send any status. Node throws at one below 100, and 101 is no final answer.
+  reply.raw.writeHead(status < 200 ? 502 : status, { ...headers, ...INERT_HEADERS });
   reply.raw.flushHeaders();
   try {
     await pipeline(source, reply.raw, { signal });

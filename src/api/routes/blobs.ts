@@ -162,6 +162,6 @@ function send(
   bytes: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
 ): Promise<void> {
-  const headers = { 'content-type': PIECE_TYPE, 'cache-control': 'no-store' };
+  const headers = { 'content-type': PIECE_TYPE };
   return sendStream(reply, 200, headers, Readable.from(bytes, { objectMode: false }), signal);
 }

@@ -31,7 +31,6 @@ const FORWARDED_REQUEST_HEADERS = [
 const FORWARDED_ANSWER_HEADERS = [
   'content-type',
   'content-length',
-  'cache-control',
   // The dashboard computes ages with the clock of the cluster.
   'date',
   'x-accel-buffering',

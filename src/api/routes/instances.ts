@@ -124,13 +124,7 @@ function logsRoute(api: Api, context: RouteContext): void {
       const signal = context.streams.enter(reply);
       const query = { ...selection, follow, tailLines: tail, signal };
       const logs = await context.backend.instanceLogs(request.params.id, query, node);
-      await sendStream(
-        reply,
-        200,
-        { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store' },
-        logs,
-        signal,
-      );
+      await sendStream(reply, 200, { 'content-type': 'text/plain; charset=utf-8' }, logs, signal);
     },
   );
 }
