@@ -38,11 +38,12 @@ export function rollBack(service: string, to: number): Action {
 }
 
 /** `target` null: any other node. */
-export function migrate(instance: string, target: ChosenPlace | null): Action {
+export function migrate(instance: string, target: ChosenPlace | null, isLive: boolean): Action {
+  const to = target ? ['--to', `${target.kind}/${target.name}`] : [];
   return {
-    command: ['migrate', instance, ...(target ? ['--to', `${target.kind}/${target.name}`] : [])],
+    command: ['migrate', instance, ...to, ...(isLive ? ['--live'] : [])],
     path: `/v1/instances/${encodeURIComponent(instance)}/migrate`,
-    body: target ? { [target.kind]: target.name } : {},
+    body: { ...(target && { [target.kind]: target.name }), ...(isLive && { live: true }) },
   };
 }
 
@@ -67,6 +68,11 @@ export function commandLine(words: readonly string[], cluster: readonly string[]
   return ['tendril', ...place, ...words].map(quoteForShell).join(' ');
 }
 
+/**
+ * A cluster chooses the names that it reports. A terminal obeys a pasted control character also
+ * inside quotes, and fish obeys a backslash there.
+ */
 function quoteForShell(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  if (/^[\w@%+=:,./-]+$/.test(word)) return word;
+  return `'${word.replace(/\p{C}/gu, '?').replace(/['\\]/g, "'\\$&'")}'`;
 }

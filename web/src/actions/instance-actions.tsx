@@ -3,7 +3,7 @@ import { useId, useState } from 'preact/hooks';
 import type { NodeList } from '../../../src/api/schemas.ts';
 import type { InstanceView } from '../../../src/core/model/views.ts';
 import { useAnswer } from '../api/use-answer.ts';
-import { children } from '../state/live.ts';
+import { children, services } from '../state/live.ts';
 import { ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';
 import { migrate } from './actions.ts';
 import { LazyDialog } from './lazy-dialog.tsx';
@@ -36,6 +36,10 @@ export function InstanceActions({ instance }: { readonly instance: InstanceView 
 
 function MigrateDialog({ instance, onClose }: Closable & { readonly instance: InstanceView }) {
   const [text, setText] = useState('');
+  const [isLive, setLive] = useState(false);
+  const isMachine = services.value.some(
+    ({ name, spec }) => name === instance.service && spec.runtime === 'vm',
+  );
   const listId = useId();
   const nodes = useAnswer<NodeList>('/v1/nodes?recursive=true', TARGETS_MS).value?.items ?? [];
   const clusters = children.value.filter(({ kind }) => kind === 'cluster');
@@ -44,7 +48,7 @@ function MigrateDialog({ instance, onClose }: Closable & { readonly instance: In
   const suggested = [...clusters, ...nodes]
     .filter((one) => one.state === 'ready' && one.name !== instance.node && one.name.includes(name))
     .slice(0, TARGETS_SUGGESTED);
-  const action = migrate(instance.id, name === '' ? null : { kind, name });
+  const action = migrate(instance.id, name === '' ? null : { kind, name }, isLive);
   return (
     <ActionDialog verb="Migrate" subject={instance.id} {...{ action, onClose }}>
       <label>
@@ -63,9 +67,20 @@ function MigrateDialog({ instance, onClose }: Closable & { readonly instance: In
           <option key={one.name} value={one.name} />
         ))}
       </datalist>
+      {isMachine && (
+        <label class="choice">
+          <input
+            type="checkbox"
+            checked={isLive}
+            onChange={({ currentTarget }) => setLive(currentTarget.checked)}
+          />
+          Live: keep the memory and the disk
+        </label>
+      )}
       <p class="muted">
-        A new instance starts there, then this one stops. It stays if the new instance finds no
-        place, or does not become ready.
+        {isLive
+          ? 'The machine continues there after a short pause. It stays if the copy fails.'
+          : 'A new instance starts there, then this one stops. It stays if the new instance finds no place, or does not become ready.'}
       </p>
     </ActionDialog>
   );

@@ -72,6 +72,11 @@ function Present({ instance }: { readonly instance: InstanceView }) {
       {reason !== '' && !isUnplaced(instance) && (
         <Notice health={instanceCondition(instance).health} title={reason} />
       )}
+      {instance.migration?.phase === 'failed' && (
+        <Notice health="warning" title="The live migration has failed">
+          {instance.migration.problem}
+        </Notice>
+      )}
       {lastFailure && (
         <Notice health="warning" title="Last failure">
           <Age sinceMs={lastFailure.atMs} /> ago: {lastFailure.reason}
