@@ -17,6 +17,9 @@ interface RequestOptions {
   readonly clusters?: readonly string[];
 }
 
+/** The orchestrator answers it without its children. */
+const STATUS_PATH = '/v1/status';
+
 /** Returns the parsed answer. Throws a `RequestError`. */
 export async function request<T>(path: string, options: RequestOptions = {}): Promise<T> {
   const response = await send(path, options);
@@ -68,7 +71,10 @@ async function send(path: string, options: RequestOptions): Promise<Response> {
     return response;
   }
   const error = await readError(response);
-  if (response.status === 401 && sent === credential.peek()) signOut(error);
+  if (response.status !== 401 || sent !== credential.peek()) throw error;
+  if (path === STATUS_PATH && clusters.length === 0) signOut(error);
+  // The answer may be from a cluster or a node, which must not write on the sign-in page.
+  else await request(STATUS_PATH, { clusters: [] });
   throw error;
 }
 

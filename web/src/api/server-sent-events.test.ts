@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EventParser } from './server-sent-events.ts';
+import { EVENT_CHARACTERS, EventParser } from './server-sent-events.ts';
 
 test('events arrive whole, wherever the stream is cut', () => {
   const text = 'event: put\ndata: {"name":"a\u2028b"}\n\n:\n\nid: 3\nevent: synced\ndata: {}\n\n';
@@ -10,4 +10,10 @@ test('events arrive whole, wherever the stream is cut', () => {
       { event: 'synced', data: {} },
     ]);
   }
+});
+
+test('an event that never ends is refused', () => {
+  const parser = new EventParser();
+  expect(parser.push('x'.repeat(EVENT_CHARACTERS))).toEqual([]);
+  expect(() => parser.push('x')).toThrow('too long');
 });

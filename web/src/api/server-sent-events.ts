@@ -5,13 +5,17 @@ export interface ReceivedEvent {
   readonly data: unknown;
 }
 
+/** Protects the memory of the tab from a cluster whose event never ends. */
+export const EVENT_CHARACTERS = 2 ** 24;
+
 export class EventParser {
   #rest = '';
 
-  /** Returns the events that `text` completes. Heartbeats are no events. */
+  /** Returns the events that `text` completes. Heartbeats are no events. Throws on bad text. */
   push(text: string): ReceivedEvent[] {
     const blocks = (this.#rest + text).split('\n\n');
     this.#rest = blocks.pop() ?? '';
+    if (this.#rest.length > EVENT_CHARACTERS) throw new Error('an event is too long');
     return blocks.flatMap((block) => {
       // Not a regular expression: its line ends include U+2028, which JSON does not escape.
       const lines = block.split('\n');

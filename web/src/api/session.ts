@@ -25,7 +25,8 @@ export async function startSession(): Promise<void> {
 
 async function exchangeCode(): Promise<void> {
   const code = new URLSearchParams(location.hash.slice(1)).get('code');
-  if (code === null) return;
+  // On the TLS port, the link of a stranger would hide the form and the button to sign out.
+  if (code === null || location.protocol !== 'http:') return;
   history.replaceState(null, '', '#/');
   isProxied.value = true;
   try {

@@ -99,7 +99,8 @@ function Connection() {
 }
 
 function Content() {
-  const [defect] = useErrorBoundary(reportError);
+  // Preact calls the function as a method, and `reportError` throws if it is called so.
+  const [defect] = useErrorBoundary((error) => reportError(error));
   const error = connectionError.value;
   if (defect)
     return (

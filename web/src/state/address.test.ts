@@ -15,3 +15,9 @@ test('an address from a stranger leads to no other path of the API', () => {
   expect(parseAddress('#/@%2e%2e/nodes/..')).toEqual({ clusters: ['-'], view: 'nodes', name: '-' });
   expect(parseAddress('#/nodes/%').name).toBe('%');
 });
+
+test('a name that is not valid Unicode has an address', () => {
+  expect(formatAddress({ clusters: ['\ud800'], view: 'nodes', name: 'n\udc00' })).toBe(
+    '#/@-/nodes/n-',
+  );
+});

@@ -22,8 +22,13 @@ export function parseAddress(fragment: string): ViewAddress {
 }
 
 export function formatAddress({ clusters, view, name }: ViewAddress): string {
-  const above = clusters.map((cluster) => `@${encodeURIComponent(cluster)}`);
-  return `#/${[...above, view, encodeURIComponent(name)].filter(Boolean).join('/')}`;
+  const above = clusters.map((cluster) => `@${encode(cluster)}`);
+  return `#/${[...above, view, encode(name)].filter(Boolean).join('/')}`;
+}
+
+/** A cluster can report a name with a lone surrogate, at which `encodeURIComponent` throws. */
+function encode(name: string): string {
+  return encodeURIComponent(name.replace(/\p{Cs}/gu, '-'));
 }
 
 /** Names become parts of the paths of requests, in which dots alone would lead elsewhere. */

@@ -35,7 +35,7 @@ export function NodePage({ name }: { readonly name: string }) {
         </Notice>
       )}
       <Facts facts={factsOf(node)} />
-      <Usage path={`/v1/readings/nodes/${name}`} />
+      <Usage path={`/v1/readings/nodes/${encodeURIComponent(name)}`} />
       <Section title="Instances">
         <InstanceTable instances={instances.value.filter(({ child }) => child === name)} />
       </Section>
