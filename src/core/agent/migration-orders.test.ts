@@ -71,8 +71,8 @@ test('a check is repeated if its answer arrives while the order ends', () => {
   node.want([vm()]);
   node.step({ type: 'healthChecked', id, request, outcome: 'passed', problem: '' });
   node.step({ type: 'migrationEnded', id, isRunning: true });
-  node.pass(1_000);
   const again = node.effects.findLast((effect) => effect.type === 'checkHealth')?.request ?? 0;
+  expect(again).toBeGreaterThan(request);
   node.step({ type: 'healthChecked', id, request: again, outcome: 'passed', problem: '' });
   expect(node.stateOf(id)).toBe('RUNNING');
 });
