@@ -53,6 +53,7 @@ export class ModulePlacer {
     const listed = accepted.slice(0, limits.decisionCandidates);
     const choice = ranking.choiceOf(listed, exclude);
     if (!choice) {
+      this.scores.noteExclusion(serviceKey);
       const all = new Map(exclude);
       for (const { candidate } of fitting) all.set(candidate.name, EXCLUDED_BY_MODULE);
       return refused(refusalsOf({ ...demand, exclude: all }, candidates));

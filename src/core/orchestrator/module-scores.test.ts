@@ -121,6 +121,17 @@ test('PM2: an instance says that the module excludes all, until a candidate chan
   expect(site.counts).toEqual([0, 1, 0]);
 });
 
+test('PM2: an edit of the module reaches an instance that it has excluded everywhere', () => {
+  const site = new Site();
+  site.request(web({ replicas: 1 }));
+  site.answerAll(scoring({}));
+  site.pass(31_000, ...NODES);
+  expect(site.answerAll(scoring({}))).toHaveLength(1);
+  site.pass(31_000, ...NODES);
+  site.answerAll(scoring({ n2: 1 }));
+  expect(site.counts).toEqual([0, 1, 0]);
+});
+
 test('PM2: a change during the question neither delays the placement nor gets lost', () => {
   const site = new Site();
   site.request(web({ replicas: 1 }));

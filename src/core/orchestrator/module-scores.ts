@@ -4,8 +4,8 @@
  *
  * Invariants:
  *  PM1. One question is open at a time. Services take turns.
- *  PM2. Scores are used for the same candidates only. If a candidate has changed, they are used
- *       only while they are new and no instance was placed since the question.
+ *  PM2. Scores are used for the same candidates only, and expire. If a candidate has changed, they
+ *       are used only while they are new and no instance was placed since the question.
  *  PM3. No placement waits for a module that is down. It is asked again after a pause.
  *  PM4. A failure causes an event, and repeated failures cause few.
  */
@@ -17,6 +17,8 @@ import type { PolicyAnswer, PolicyQuestion, PolicyScores } from '../model/policy
 import type { OrchestratorContext } from './context.ts';
 
 const NEW_MS = 5_000;
+/** The operator may edit the module, and the module may ask another program. */
+const EXPIRY_MS = 30_000;
 const RETRY_MIN_MS = 5_000;
 const RETRY_MAX_MS = 60_000;
 /** The same problem causes one event in this time. */
@@ -55,6 +57,8 @@ export class ModuleScores {
   #turn: string | null = null;
   /** Services that have used scores of changed candidates. They may need another answer. */
   readonly #outdated = new Set<string>();
+  /** Services for which the module has excluded all candidates, and since when. */
+  readonly #excludedAtMs = new Map<string, number>();
   #outage: ModuleOutage | null = null;
   #lastQuestion: PolicyQuestion | null = null;
   #placedInRound = 0;
@@ -72,6 +76,11 @@ export class ModuleScores {
 
   notePlacement(): void {
     this.#placedInRound += 1;
+  }
+
+  /** The service is due again when its scores have expired. */
+  noteExclusion(service: string): void {
+    if (!this.#excludedAtMs.has(service)) this.#excludedAtMs.set(service, this.#context.nowMs);
   }
 
   isWaiting(service: string): boolean {
@@ -102,8 +111,10 @@ export class ModuleScores {
     if (this.isWaiting(service)) return 'awaited';
     const asked = this.#identify(question);
     const kept = this.#answers.get(asked.topic);
-    const isNew = kept && Math.abs(this.#context.nowMs - kept.atMs) < NEW_MS;
-    if (kept?.hash === asked.hash && (isNew || kept.scores)) return kept.scores;
+    const ageMs = Math.abs(this.#context.nowMs - (kept?.atMs ?? 0));
+    const isNew = kept && ageMs < NEW_MS;
+    const isValid = isNew || (kept?.scores && ageMs < EXPIRY_MS);
+    if (kept?.hash === asked.hash && isValid) return kept.scores;
     if (isNew && kept.placements === asked.placements) {
       this.#outdated.add(service);
       return kept.scores; // PM2
@@ -138,6 +149,11 @@ export class ModuleScores {
 
   timePassed(): void {
     const { feed, nowMs, state } = this.#context;
+    for (const [service, atMs] of this.#excludedAtMs) {
+      if (Math.abs(nowMs - atMs) < EXPIRY_MS) continue;
+      this.#excludedAtMs.delete(service);
+      this.#outdated.add(service);
+    }
     for (const service of this.#outdated) if (state.services.has(service)) feed.serviceDue(service);
     this.#outdated.clear();
     if (!this.#outage || this.#open || !this.#lastQuestion) return;
