@@ -22,7 +22,7 @@ import { clusterUsage } from './cluster-usage.ts';
 import type { OrchestratorInit } from './contract.ts';
 import { progressOfCopies } from './copy-updates.ts';
 import { progressOf } from './node-contents.ts';
-import { isForEachPlace } from './places.ts';
+import { explainNoPlace, isForEachPlace } from './places.ts';
 import type { InstanceRecord, ServiceRecord } from './records.ts';
 import { assignmentOf } from './services.ts';
 import type { OrchestratorState } from './state.ts';
@@ -209,7 +209,7 @@ const UPWARD_RANK: readonly InstanceState[] = [
  * not count: an update must not wait for them.
  */
 function stateOfPlaces(
-  { generation, key }: ServiceRecord,
+  { generation, key, specs }: ServiceRecord,
   context: ViewContext,
 ): Pick<InstanceReport, 'state' | 'reason' | 'endpoints' | 'restarts'> {
   const { observations, state } = context;
@@ -217,7 +217,7 @@ function stateOfPlaces(
   if (kept.length === 0)
     return {
       state: 'SCHEDULED_CLUSTER',
-      reason: 'no node matches its placement',
+      reason: explainNoPlace(must(specs.get(generation), 'present spec')),
       endpoints: [],
       restarts: 0,
     };

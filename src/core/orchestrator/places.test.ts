@@ -32,6 +32,13 @@ describe('replicas: per-node', () => {
     expect(countsOn(site, 'n1', 'n2', 'n3')).toEqual([0, 0, 1]);
   });
 
+  test('names the device if no node is suitable', () => {
+    const site = new TestOrchestrator();
+    site.node('n1');
+    site.request(web({ replicas: 'per-node', resources: { devices: { camera: 1 } } }));
+    expect(viewOf(site).reason).toMatch(/^no node has 1 device camera and runtime process/);
+  });
+
   test('leaves a drained node, and does not replace a lost one elsewhere', () => {
     const site = new TestOrchestrator();
     for (const node of ['n1', 'n2', 'n3']) site.node(node);

@@ -6,8 +6,10 @@
  *  Q1. Each place has at most one instance, besides its successor.
  *  Q2. No instance stays at a child that does not meet `placement`, or that is being drained.
  */
+import { reportedReason } from '../model/messages.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import type { Summary } from '../model/summary.ts';
+import { nameOfVariant } from '../model/variant-schema.ts';
 import { explainPermanently } from '../placement/explain.ts';
 import type { Candidate } from '../placement/requirement.ts';
 import { mayHaveWork } from './children.ts';
@@ -90,4 +92,15 @@ export function matchPlaces(plan: ServicePlan): void {
     if (need !== 'open' || covered.has(place)) continue;
     plan.create(place === OWN_NODES ? plan.lostWithoutSuccessor() : null, { place });
   }
+}
+
+/** Why a service has no place at all. */
+export function explainNoPlace(spec: ServiceSpec): string {
+  const runtime = spec.runtime ?? spec.variants.map(nameOfVariant).join(' or ');
+  const devices = Object.entries(spec.resources.devices ?? {});
+  const needs = [
+    ...devices.map(([kind, count]) => `${count} device ${kind}`),
+    `runtime ${runtime}`,
+  ];
+  return reportedReason(`no node has ${needs.join(' and ')}, and matches its placement`);
 }

@@ -6,7 +6,7 @@ import { changedFields } from '../model/spec-change.ts';
 import type { ServicePhase, ServiceView, VersionView } from '../model/views.ts';
 import { bootNamesOf } from '../model/vm.ts';
 import { isUpdatingCopies } from './copy-updates.ts';
-import { isForEachPlace } from './places.ts';
+import { explainNoPlace, isForEachPlace } from './places.ts';
 import type { InstanceRecord, ServiceRecord, VersionRecord } from './records.ts';
 import { presentVersion, specOf } from './versions.ts';
 import { stateOf, type ViewContext } from './views.ts';
@@ -120,7 +120,8 @@ function phaseOf(
       reason: isEverywhere && !isForUser ? reasonOfUpdate(service, current, context) : reason,
     };
   }
-  if (isEverywhere) return phaseOfPlaces(current, wanted, context);
+  if (isEverywhere && wanted === 0) return { phase: 'REQUESTED', reason: explainNoPlace(present) };
+  if (isEverywhere) return phaseOfPlaces(current, context);
   const notReady = states.filter((one) => one.state === 'RUNNING' && !one.isReady);
   // A move has no successor yet while the policy module is asked.
   const isMoving = current.some(({ lost, move }) => move !== null && !lost);
@@ -146,10 +147,8 @@ function reasonOfCopies(site: InstanceRecord, context: ViewContext): string {
 /** With an instance for each place: which places are missing. */
 function phaseOfPlaces(
   instances: readonly InstanceRecord[],
-  wanted: number,
   context: ViewContext,
 ): { phase: ServicePhase; reason: string } {
-  if (wanted === 0) return { phase: 'REQUESTED', reason: 'no node matches its placement' };
   const missing = instances.filter((instance) => !context.observations.isReady(instance));
   if (missing.length === 0) return { phase: 'RUNNING', reason: '' };
   return {
