@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename, extname, resolve } from 'node:path';
+import { HintedError } from './hinted-error.ts';
 import type { Shell } from './shell.ts';
 
 export type RunProgram =
@@ -13,6 +14,8 @@ export type RunProgram =
 export async function programOf({ cwd }: Pick<Shell, 'cwd'>, words: string[]): Promise<RunProgram> {
   const [first = '', ...args] = words;
   const path = resolve(cwd, first);
+  if (extname(path) === '.wasm' && !existsSync(path))
+    throw new HintedError('not_found', `file ${first}`, [], 'A module is a file on this machine.');
   const extension = existsSync(path) ? extname(path) : '';
   if (extension === '.wasm') return { runtime: 'wasm', module: basename(path), args };
   if (extension === '.mjs')

@@ -117,7 +117,7 @@ function causeToGiveUp(
   }
   if (!areChildrenKnown) return null;
   if (part.refusals && !children.some((child) => mayAccept(child, demand)))
-    return { outcome: 'refused', reason: reasonOf(part.refusals) };
+    return { outcome: 'refused', reason: joinRefusals(part.refusals) };
   if (!run.isOfParent) return null;
   if (!children.some((child) => meetsDemand(child, demand))) {
     const needs = [...devicesOf(demand), 'the labels and the runtime'].join(', ');
@@ -137,11 +137,13 @@ function mayAccept(child: TaskChild, demand: TaskDemand): boolean {
   return (place !== OWN_NODES || child.kind === 'node') && meetsDemand(child, demand);
 }
 
-function reasonOf(refusals: Readonly<Record<string, string>>): string {
+/** Children with the same reason share it. */
+export function joinRefusals(refusals: Readonly<Record<string, string>>): string {
+  const children = new Map<string, string[]>();
+  for (const [child, why] of Object.entries(refusals))
+    children.set(why, [...(children.get(why) ?? []), child].sort());
   return reportedReason(
-    Object.entries(refusals)
-      .map(([child, why]) => `${child}: ${why}`)
-      .join('; '),
+    [...children].map(([why, names]) => `${names.join(', ')}: ${why}`).join('; '),
   );
 }
 
