@@ -306,12 +306,22 @@ const containerSpec = z.strictObject({
   ...common,
 });
 
+const bootFile = z.optional(
+  z
+    .string()
+    .check(
+      z.regex(
+        NAME_PATTERN,
+        'expected the name of an artifact; send a file with tendril artifact put NAME PATH',
+      ),
+    ),
+);
 const vmSpec = z.strictObject({
   runtime: z.literal('vm'),
   /** Names of artifacts. The guest boots from the kernel, or else from the disk. */
-  kernel: z.optional(nameSchema),
-  initrd: z.optional(nameSchema),
-  disk: z.optional(nameSchema),
+  kernel: bootFile,
+  initrd: bootFile,
+  disk: bootFile,
   commandLine: z.optional(z.string().check(z.maxLength(limits.vmCommandLineLength))),
   ...native,
   ...common,
@@ -321,7 +331,7 @@ const specs = [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] as cons
 const runtimes = specs.flatMap(({ shape }) => shape.runtime.def.values);
 
 const RUNTIME_HINT = `runtime is one of ${runtimes.join(', ')}`;
-const runtimeError = {
+export const runtimeError = {
   error: ({ code }: z.core.$ZodRawIssue) => (code === 'invalid_union' ? RUNTIME_HINT : undefined),
 };
 

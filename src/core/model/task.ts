@@ -6,7 +6,7 @@ import * as z from 'zod/mini';
 import { limits } from '../base/limits.ts';
 import { checkAbilities } from './runtime-abilities.ts';
 import { VARIABLE_PATTERN } from './secrets.ts';
-import { nameSchema, serviceSpecSchema } from './service.ts';
+import { nameSchema, runtimeError, serviceSpecSchema } from './service.ts';
 import { type TaskWork, taskRulesSchema } from './task-messages.ts';
 import { checkModule } from './wasm.ts';
 
@@ -37,13 +37,17 @@ const OF_SERVICES = {
 } as const;
 const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSchema.def.options;
 
-export const taskSpecSchema = z.discriminatedUnion('runtime', [
-  z.extend(z.omit(processSpec, OF_SERVICES), taskRulesSchema.shape),
-  z.extend(z.omit(scriptSpec, OF_SERVICES), taskRulesSchema.shape),
-  z.extend(z.omit(containerSpec, OF_SERVICES), taskRulesSchema.shape),
-  z.extend(z.omit(vmSpec, OF_SERVICES), taskRulesSchema.shape),
-  z.extend(z.omit(wasmSpec, OF_SERVICES), taskRulesSchema.shape),
-]);
+export const taskSpecSchema = z.discriminatedUnion(
+  'runtime',
+  [
+    z.extend(z.omit(processSpec, OF_SERVICES), taskRulesSchema.shape),
+    z.extend(z.omit(scriptSpec, OF_SERVICES), taskRulesSchema.shape),
+    z.extend(z.omit(containerSpec, OF_SERVICES), taskRulesSchema.shape),
+    z.extend(z.omit(vmSpec, OF_SERVICES), taskRulesSchema.shape),
+    z.extend(z.omit(wasmSpec, OF_SERVICES), taskRulesSchema.shape),
+  ],
+  runtimeError,
+);
 export type TaskSpec = z.output<typeof taskSpecSchema>;
 
 const scheduleSchema = z.strictObject({
@@ -76,13 +80,17 @@ const starts = {
 };
 
 /** The spec of a `kind: Task`. */
-export const declaredTaskSchema = z.discriminatedUnion('runtime', [
-  z.extend(taskSpecSchema.def.options[0], starts),
-  z.extend(taskSpecSchema.def.options[1], starts),
-  z.extend(taskSpecSchema.def.options[2], starts),
-  z.extend(taskSpecSchema.def.options[3], starts),
-  z.extend(taskSpecSchema.def.options[4], starts),
-]);
+export const declaredTaskSchema = z.discriminatedUnion(
+  'runtime',
+  [
+    z.extend(taskSpecSchema.def.options[0], starts),
+    z.extend(taskSpecSchema.def.options[1], starts),
+    z.extend(taskSpecSchema.def.options[2], starts),
+    z.extend(taskSpecSchema.def.options[3], starts),
+    z.extend(taskSpecSchema.def.options[4], starts),
+  ],
+  runtimeError,
+);
 export type DeclaredTask = z.output<typeof declaredTaskSchema>;
 
 export function workOf(spec: TaskSpec | DeclaredTask): TaskWork {

@@ -64,11 +64,22 @@ export function checkVariants(plainSchema: z.core.$ZodType, sharedFields: readon
         const isShared = sharedFields.includes(String(field)) && !(field in variant);
         const isSharedArtifact =
           field === 'artifacts' && ownArtifacts > 0 && +index >= ownArtifacts;
-        if (!isShared && !isSharedArtifact) refuse(['variants', at, ...path], message);
+        const own = path.length === 1 ? withoutFields(message, sharedFields) : message;
+        if (!isShared && !isSharedArtifact) refuse(['variants', at, ...path], own);
         else refuse(isShared ? path : [field], `${message} (for variants[${at}])`);
       }
     }
   };
+}
+
+/** The list of known fields in the error of a variant must not offer the shared ones. */
+function withoutFields(message: string, sharedFields: readonly string[]): string {
+  return message.replace(/(?<=known here: ).*/, (list) =>
+    list
+      .split(', ')
+      .filter((field) => field === 'artifacts' || !sharedFields.includes(field))
+      .join(', '),
+  );
 }
 
 /** A spec with neither a runtime nor variants has most likely forgotten its runtime. */

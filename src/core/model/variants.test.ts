@@ -34,6 +34,7 @@ test.each<[object, string]>([
   [{ variants: [{ runtime: 'docker' }] }, 'spec.variants[0].runtime: runtime is one of'],
   [{ variants: [vm, { runtime: 'container' }] }, 'spec.variants[1].image: is missing'],
   [{ variants: [{ ...vm, image: 'a' }] }, 'spec.variants[0].image: unknown field'],
+  [{ variants: [{ ...vm, image: 'a' }] }, 'commandLine, user, isolation, artifacts'],
   [{ variants: [{ runtime: 'vm' }] }, 'spec.variants[0].kernel: is missing'],
   [{ variants: [{ ...process, command: ['\0'] }] }, 'spec.variants[0].command[0]: has a NUL'],
   [{ variants: [{ ...process, artifacts: 1 }] }, 'spec.variants[0].artifacts: expected a list'],

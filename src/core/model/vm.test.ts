@@ -19,7 +19,8 @@ function problemsOf(outcome: ReturnType<typeof validate>): readonly string[] {
 describe('the spec of a virtual machine', () => {
   it.each([
     [{}, /^spec.kernel: is missing; name an artifact/],
-    [{ kernel: 'a,file=/etc/shadow' }, /^spec.kernel: a name has/],
+    [{ kernel: 'a,file=/etc/shadow' }, /^spec.kernel: expected the name of an artifact/],
+    [{ disk: './debian.qcow2' }, /^spec.disk: .* tendril artifact put NAME PATH/],
     [{ disk: 'a', initrd: 'b' }, /^spec.initrd: needs a kernel/],
     [{ disk: 'a', commandLine: 'quiet' }, /^spec.commandLine: needs a kernel/],
     [{ kernel: 'a', commandLine: 'x'.repeat(5_000) }, /^spec.commandLine: /],
@@ -66,4 +67,10 @@ describe('the spec of a virtual machine', () => {
     expect(read(view)).toMatchObject({ value: { spec: { kernel: 'linux' } } });
     expect(problemsOf(read({ ...view, spec: { ...spec, ...WITHOUT_BOOT_FILES } }))).toEqual([]);
   });
+});
+
+it('a task with an unknown runtime gets the list of runtimes', () => {
+  expect(problemsOf(validate(taskSpecSchema, { runtime: 'qemu' }))).toEqual([
+    expect.stringMatching(/^runtime: runtime is one of .*vm/),
+  ]);
 });

@@ -174,3 +174,10 @@ function artifactNamed(state: Contents, name: string): BlobReference | undefined
 export function secretNamed(state: Contents, name: string): SealedSecretSpec | undefined {
   return state.resource('Secret', name)?.spec as SealedSecretSpec | undefined;
 }
+
+/** `user`: such as `service web`. `missing`: from `missingContents`. */
+export function explainMissing(user: string, missing: readonly string[]): string {
+  const lacksArtifact = missing.some((one) => one.startsWith('artifact '));
+  const advice = lacksArtifact ? '; send an artifact with tendril artifact put NAME PATH' : '';
+  return `${user} uses what is not there: ${missing.join(', ')}${advice}`;
+}

@@ -14,7 +14,7 @@ export function liveMoveObstacle(
   isAtTarget: boolean,
 ): string | null {
   const spec = state.specOf(instance);
-  if (spec.runtime !== 'vm') return 'has no `runtime: vm` in its spec';
+  if (spec.runtime !== 'vm') return 'has no `runtime: vm` in its spec; migrate it without --live';
   if (spec.resources.devices) return 'has devices of its node';
   if (spec.selfOrganising) return 'belongs to a self-organising service';
   if (isAtTarget) return 'runs there already';

@@ -181,7 +181,7 @@ test('a request that cannot succeed is refused', () => {
   site.request(web({ replicas: 1 }));
   const refusal = (what: string) => ({ error: { what: expect.stringContaining(what) } });
   expect(site.request({ type: 'migrateInstance', instance: 'web-3', live: true })).toMatchObject(
-    refusal('has no `runtime: vm`'),
+    refusal('has no `runtime: vm` in its spec; migrate it without --live'),
   );
   expect(migrate(site, 'n1')).toMatchObject(refusal('runs there already'));
   expect(migrate(site, 'n3')).toMatchObject(refusal('moved already'));

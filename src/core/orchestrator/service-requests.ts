@@ -8,7 +8,7 @@ import { CANCELLED } from '../model/live-migration.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { clampReplicas } from './apply-users.ts';
 import type { Changes, RequestAnswer } from './changes.ts';
-import { missingContents, resourcesUsedBy } from './contents.ts';
+import { explainMissing, missingContents, resourcesUsedBy } from './contents.ts';
 import { cancelTransfer, endLiveMove, liveMoveObstacle } from './live-move-requests.ts';
 import { replicasOf } from './places.ts';
 import {
@@ -40,10 +40,7 @@ export const applyService: RequestHandler<'applyService'> = (state, request, cha
     return refuseRequest('limit_reached', `the volumes of ${limits.volumeSets} instances`);
   const missing = missingContents(state, spec);
   if (missing.length > 0)
-    return refuseRequest(
-      'conflict',
-      `service ${name} uses what is not there: ${missing.join(', ')}`,
-    );
+    return refuseRequest('conflict', explainMissing(`service ${name}`, missing));
   if (!service) {
     if (state.services.size >= limits.services)
       return refuseRequest('limit_reached', `${limits.services} services in one orchestrator`);

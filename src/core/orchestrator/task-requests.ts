@@ -10,7 +10,7 @@ import { type DeclaredTask, workOf } from '../model/task.ts';
 import type { TaskWork } from '../model/task-messages.ts';
 import type { NewRun } from '../tasks/task-queue.ts';
 import type { Changes } from './changes.ts';
-import { missingContents, withContents } from './contents.ts';
+import { explainMissing, missingContents, withContents } from './contents.ts';
 import type { ResourceRecord } from './records.ts';
 import { type RequestHandler, refuseRequest } from './request-handler.ts';
 import type { OrchestratorState } from './state.ts';
@@ -132,8 +132,7 @@ function workOfTask(record: ResourceRecord): TaskWork {
 function withPresentContents(state: OrchestratorState, run: NewRun): Refusable<NewRun> {
   const { program } = run.work;
   const missing = missingContents(state, program);
-  if (missing.length > 0)
-    return refuse('conflict', `run ${run.id} uses what is not there: ${missing.join(', ')}`);
+  if (missing.length > 0) return refuse('conflict', explainMissing(`run ${run.id}`, missing));
   const complete = withContents(state, program);
   const { inputs } = run.work.rules;
   if (complete === program && inputs.length === 0) return ok(run);

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { contentsOf } from '../model/secrets.ts';
 import { readSpec, writeSpec } from '../model/stored-spec.ts';
 import { plainSpecsOf } from '../model/variants.ts';
-import { missingContents, resourcesUsedBy, withContents } from './contents.ts';
+import { explainMissing, missingContents, resourcesUsedBy, withContents } from './contents.ts';
 
 const declared = readSpec(
   {
@@ -22,6 +22,10 @@ const SPECS = {
 };
 const state = { resource: (kind: string) => ({ spec: Reflect.get(SPECS, kind) }) };
 const received = readSpec(writeSpec(withContents(state, declared)), 2);
+
+test('the refusal of a missing artifact says how to send it', () => {
+  expect(explainMissing('service web', ['artifact linux'])).toContain('tendril artifact put');
+});
 
 test('apply misses what any variant names', () => {
   const missing = missingContents({ resource: () => undefined }, declared);

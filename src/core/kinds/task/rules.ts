@@ -3,7 +3,7 @@ import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits.ts';
 import { ok, refused } from '../../base/result.ts';
 import type { DeclaredTask } from '../../model/task.ts';
-import { missingContents } from '../../orchestrator/contents.ts';
+import { explainMissing, missingContents } from '../../orchestrator/contents.ts';
 import type { OrchestratorState } from '../../orchestrator/state.ts';
 import type { ResourceRules } from '../kind.ts';
 
@@ -20,7 +20,7 @@ export const taskRules: ResourceRules<DeclaredTask> = {
     }
     const missing = missingContents(state, spec);
     if (missing.length > 0) {
-      const what = `task ${name} uses what is not there: ${missing.join(', ')}`;
+      const what = explainMissing(`task ${name}`, missing);
       return refused({ code: 'conflict', what, details: [] });
     }
     const circle = circleOf(state, name, spec);
