@@ -240,7 +240,8 @@ describe('changes', () => {
       code: 4,
       stdout: 'service/api created\n',
       stderr:
-        'error: No known machine meets the requirements: service/web\n  all.yaml:8: web: spec.resources.cpu: no machine has 900 cores\n',
+        'error: No known machine meets the requirements: service/web\n  all.yaml:8: web: spec.resources.cpu: no machine has 900 cores\n' +
+        '  hint: Lower the resources in the manifest, or add a larger node.\n',
     });
   });
 

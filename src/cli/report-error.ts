@@ -36,8 +36,5 @@ export function formatError(
 }
 
 function pointsToDetails(error: CodedError): boolean {
-  return (
-    error.details.length > 0 &&
-    (error.hint.startsWith('See the details') || error.code === 'impossible')
-  );
+  return error.details.length > 0 && error.hint.startsWith('See the details');
 }

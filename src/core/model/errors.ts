@@ -154,7 +154,7 @@ const table = {
   impossible: {
     status: 422,
     message: 'No known machine meets the requirements',
-    hint: 'See the details.',
+    hint: 'Lower the resources in the manifest, or add a larger node.',
   },
   unavailable: {
     status: 503,

@@ -117,7 +117,9 @@ function Changes({ file, review, setReview, onClose }: ChangesProps) {
     attempt(async () =>
       setReview({ ...review, results: await applyResources(resources, false), isApplied: true }),
     );
-  const heading = hasChanges ? 'Preview: nothing is applied yet' : 'There is nothing to apply';
+  const isRefused = results.some(({ effect }) => effect === 'refused');
+  const withoutChanges = isRefused ? 'This cannot be applied' : 'There is nothing to apply';
+  const heading = hasChanges ? 'Preview: nothing is applied yet' : withoutChanges;
   return (
     <>
       <h3 ref={useFocus<HTMLHeadingElement>(isApplied)} class="step" tabIndex={-1}>

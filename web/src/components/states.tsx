@@ -46,7 +46,9 @@ export function ErrorNotice({ error }: { readonly error: RequestError | null }) 
       <Notice health="bad" title={error.message}>
         {error.details.map(({ field, message }) => (
           <p key={field + message}>
-            <code>{field}</code> {message}
+            <code>{field}</code>
+            {field && ': '}
+            {message}
           </p>
         ))}
         {error.hint}

@@ -25,8 +25,8 @@ const COLUMNS: readonly TableColumn<ChildView>[] = [
     cell: (node) => <Badge {...childCondition(node)} />,
   },
   { title: 'Instances', width: '5.25rem', value: ({ instances }) => instances },
-  reservedColumn('CPU reserved', 'cpuMilli'),
-  reservedColumn('Memory reserved', 'memoryBytes'),
+  reservedColumn('CPU reserved', 'cpuMilli', '14.5%'),
+  reservedColumn('Memory reserved', 'memoryBytes', '17.5%'),
   usedColumn('CPU used', 'cpu'),
   usedColumn('Memory used', 'memory'),
   { title: 'Labels', width: '12%', isOptional: true, value: (node) => labelsOf(node).join(' ') },
@@ -35,10 +35,11 @@ const COLUMNS: readonly TableColumn<ChildView>[] = [
 function reservedColumn(
   title: string,
   resource: 'cpuMilli' | 'memoryBytes',
+  width: string,
 ): TableColumn<ChildView> {
   return {
     title,
-    width: '15.5%',
+    width,
     isOptional: true,
     value: (node) => capacityOf([node], resource).ratio,
     cell: (node) => <Reserved of={[node]} resource={resource} />,

@@ -127,7 +127,10 @@ function Totals({ clusters, nodes }: TotalsProps) {
       <Total title="Nodes connected" part={nodes.filter(isConnected).length} whole={nodes.length} />
       <Total
         title="Services complete"
-        part={all.filter(({ running, wanted }) => running >= wanted).length}
+        part={
+          all.filter(({ phase, running, wanted }) => running >= wanted && phase !== 'REQUESTED')
+            .length
+        }
         whole={all.length}
       />
       <Total title="Instances ready" part={sum('running')} whole={sum('wanted')} />
