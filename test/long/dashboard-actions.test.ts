@@ -69,7 +69,7 @@ test('explains files that it cannot apply', async () => {
   const dialog = await openDialog(page, 'Apply a file');
   const refusals = {
     [manifest('Service', 'a', { runtime: 'python', scriptFile: 'a.py' })]:
-      /spec.scriptFile a.py is a local file/,
+      /spec.scriptFile: a.py is a local file/,
     'services:\n  a:\n    image: a\n    volumes: [./data:/data]': /line 4.*data is a local path/,
     'kind: [': /line 1/,
   };
@@ -79,7 +79,8 @@ test('explains files that it cannot apply', async () => {
   }
   await expectAccessible();
   await previewManifest(dialog, manifest('Service', 'a', { ...WEB, resources: { cpu: 64 } }));
-  await dialog.getByText('will be refused').waitFor();
+  await dialog.getByRole('heading', { name: 'This cannot be applied' }).waitFor();
+  await dialog.getByText('Lower the resources').waitFor();
   expect(await dialog.getByRole('button', { name: 'Apply' }).isDisabled()).toBe(true);
   await page.keyboard.press('Escape');
   await dialog.waitFor({ state: 'detached' });
@@ -251,6 +252,17 @@ test('leads from the list of services to the reason why a cluster has no room', 
   await expectAccessible();
   await site.remove('root', 'big');
   await page.getByText('There is no service big').waitFor();
+});
+
+test('does not count a service without any place as complete', async () => {
+  const { length: others } = await site.api('root').services();
+  const resources = { devices: { lidar: 1 } };
+  await site.apply('root', 'scanner', { replicas: 'per-node', resources });
+  await goTo(page, '#/');
+  await page.getByText('no node has 1 device lidar').waitFor();
+  const complete = new RegExp(`Services complete\\s*${others} of ${others + 1}`);
+  await expect.poll(() => page.getByRole('main').textContent()).toMatch(complete);
+  await site.remove('root', 'scanner');
 });
 
 test('shows the pool, and the steps in which a topology forms a cluster', async () => {
