@@ -77,7 +77,7 @@ test('a cluster that refuses the query for the newest runs has a list of runs', 
 test('neither a cluster nor a link signs the user out, or hides the button for it', async () => {
   const page = await openPage();
   await page.route(/\/api\//, (route) => route.fulfill(refusal(401, 'unauthenticated', 'Run me')));
-  await goTo(page, '#code=x');
+  await showView(page, '#code=x');
   await goTo(page, '#/@old');
   await page.getByText('Run me').waitFor();
   expect(await page.getByRole('button', { name: 'Sign out' }).count()).toBe(1);
