@@ -52,6 +52,7 @@ import { AgentConnections, type OpenConnections } from './agent-connections.ts';
 import type { RequestParent } from './membership.ts';
 import { MigrationLoader } from './migration-loader.ts';
 import { NodeLogs } from './node-logs.ts';
+import { allowOptimiser } from './optimiser.ts';
 import { ownAddress } from './own-address.ts';
 import type { Profile } from './profile.ts';
 import { quietLogger } from './quiet-logger.ts';
@@ -284,6 +285,7 @@ function taskSupport(
   return {
     hasTasks: () => existsSync(own.directory),
     open: async (host) => {
+      allowOptimiser();
       const { TaskDriver } = await import('../drivers/task-driver.ts');
       const { WasmTasks } = await import('../adapters/native/wasm-tasks.ts');
       const ofTasks = { ...settings, machine: own };

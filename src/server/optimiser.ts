@@ -1,7 +1,7 @@
 /** Takes back the flags of V8 with which `bin/tendril` saves memory on a worker (ADR 0009). */
 import { setFlagsFromString } from 'node:v8';
 
-/** For an orchestrator, and for a worker that passes connections on. The compilers take 5 MB. */
+/** For an orchestrator, and for a worker with connections or tasks. The compilers take 5 MB. */
 export function allowOptimiser(): void {
   setFlagsFromString('--opt --sparkplug --no-optimize-for-size');
 }
