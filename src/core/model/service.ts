@@ -306,16 +306,9 @@ const containerSpec = z.strictObject({
   ...common,
 });
 
-const bootFile = z.optional(
-  z
-    .string()
-    .check(
-      z.regex(
-        NAME_PATTERN,
-        'expected the name of an artifact; send a file with tendril artifact put NAME PATH',
-      ),
-    ),
-);
+const BOOT_FILE_HINT =
+  'expected the name of an artifact; send a file with tendril artifact put NAME PATH';
+const bootFile = z.optional(z.string().check(z.regex(NAME_PATTERN, BOOT_FILE_HINT)));
 const vmSpec = z.strictObject({
   runtime: z.literal('vm'),
   /** Names of artifacts. The guest boots from the kernel, or else from the disk. */
