@@ -14,3 +14,8 @@ test.each(['cpu', 'cpu=0%', 'cpu=101%', 'cpu=0.8', 'net=5%', 'cpu=80%,', ''])(
     expect(() => parseFlags({ ...flags, overload })).toThrow(/--overload .*cpu=85%,memory=90%/);
   },
 );
+
+test.each(['join', 'parent'])('a token in the place of the address is not repeated: %s', (flag) => {
+  const token = `tdl1.${'a'.repeat(64)}.abcd.${'s'.repeat(43)}`;
+  expect(() => parseFlags({ ...flags, [flag]: token })).toThrow(/^(?!.*tdl1).*--token-file/s);
+});

@@ -22,6 +22,7 @@ import {
   type PlacementPolicyName,
   type Position,
 } from '../core/model/service.ts';
+import { parseToken } from '../core/model/token.ts';
 import { type DnsFlags, parseDnsFlags } from './dns-settings.ts';
 import { parsePublicUrl } from './listen.ts';
 import { type LogFlags, parseLogFlags } from './log-settings.ts';
@@ -200,12 +201,12 @@ export function parseFlags(
 ): Omit<UpOptions, 'directory' | 'token' | 'environmentToken' | 'dockerHost'> {
   return {
     name: flags.name,
-    join: flags.join,
+    join: ifGiven(flags.join, (text) => refuseToken(text, '--join')),
     role: ifGiven(flags.role, replicaRole),
     leadership: ifGiven(flags.leadership, (text) =>
       oneOf<LeadershipMode>(LEADERSHIP_MODES, text, '--leadership'),
     ),
-    parent: flags.parent,
+    parent: ifGiven(flags.parent, (text) => refuseToken(text, '--parent')),
     tokenFile: flags.tokenFile,
     works: flags.worker ? undefined : false,
     listen: flags.listen,
@@ -241,6 +242,15 @@ export function parseFlags(
 
 function ifGiven<F, T>(flag: F | undefined, parse: (flag: F) => T): T | undefined {
   return flag === undefined ? undefined : parse(flag);
+}
+
+/** Later errors repeat the address, and a token must not appear in them. */
+function refuseToken(address: string, flag: string): string {
+  if (!parseToken(address).ok) return address;
+  throw new CodedError(
+    'invalid_request',
+    `${flag} takes an address such as https://HOST:7443; give the token with --token-file`,
+  );
 }
 
 function replicaRole(text: string): ReplicaRole {
