@@ -9,6 +9,7 @@ import { afterAll, expect, test } from 'vitest';
 import { QMP_SOCKET, qemuArguments } from '../../src/adapters/native/vm/qemu-arguments.ts';
 import { openQemuMachine, type QemuMachine } from '../../src/adapters/native/vm/qemu-machine.ts';
 import { withQmp } from '../../src/adapters/native/vm/qmp.ts';
+import { EVENTS_FILES } from '../../src/adapters/native/vm/vm-exit.ts';
 import { join as joinStreams } from '../../src/adapters/streams/join.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { must } from '../../src/core/base/assert.ts';
@@ -40,6 +41,8 @@ async function startMachine(awaitsGuest: boolean): Promise<QemuMachine> {
   writeFileSync(join(work, 'kernel'), unikernel(COUNT_FOR_EVER));
   writeFileSync(join(work, 'disk'), Buffer.alloc(2 ** 20));
   execFileSync('qemu-img', ['create', '-q', '-f', 'qcow2', join(own, 'overlay.qcow2'), '1M']);
+  execFileSync('mkfifo', [join(own, `${EVENTS_FILES}.in`)]);
+  writeFileSync(join(own, `${EVENTS_FILES}.out`), '');
   const words = qemuArguments({
     ...{ architecture: 'x86_64', hasKvm: false, memoryBytes: 32 * 2 ** 20, processors: 1 },
     kernel: { isLinux: false, hasInitrd: false, commandLine: '' },
