@@ -14,6 +14,7 @@ import { Authority, makeAuthority } from '../../src/adapters/tls/authority.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { freePort } from '../rig/free-port.ts';
 import { rawRequest } from '../rig/raw-request.ts';
+import { longTest } from '../rig/series.ts';
 
 const run = promisify(execFile);
 
@@ -117,21 +118,24 @@ test('a service reaches another one at any site, also after it has moved', async
   other.close();
 });
 
-test('a node with connections ends when it is stopped, and serves them after its next start', async () => {
-  const placement = { node: 'garching-2' };
-  await apply('stock', { ...server, placement: { node: 'milan-1' } });
-  await apply('till', { ...clientOf('stock', '$STOCK_ADDRESS'), placement });
-  const says = (text: string) => async () =>
-    (await site.cli('--context', 'root', 'logs', 'till', '--tail', '1')).stdout.includes(text);
-  await site.until('milan-1 answers', says(' milan-1'), 20_000);
-  expect(await site.node('milan-1').stop()).toBe(0);
-  await site.until('nothing answers', says('failed'), 20_000);
-  const describe = () => site.cli('--context', 'root', 'describe', 'service', 'till');
-  const saysWhy = async () => /till-\d+ does not reach stock: \w/.test((await describe()).stdout);
-  await site.until('the failure is described', saysWhy, 20_000);
-  await site.node('milan-1').start();
-  await site.until('milan-1 answers again', says(' milan-1'), 10_000);
-});
+longTest(
+  'a node with connections ends when it is stopped, and serves them after its next start',
+  async () => {
+    const placement = { node: 'garching-2' };
+    await apply('stock', { ...server, placement: { node: 'milan-1' } });
+    await apply('till', { ...clientOf('stock', '$STOCK_ADDRESS'), placement });
+    const says = (text: string) => async () =>
+      (await site.cli('--context', 'root', 'logs', 'till', '--tail', '1')).stdout.includes(text);
+    await site.until('milan-1 answers', says(' milan-1'), 20_000);
+    expect(await site.node('milan-1').stop()).toBe(0);
+    await site.until('nothing answers', says('failed'), 20_000);
+    const describe = () => site.cli('--context', 'root', 'describe', 'service', 'till');
+    const saysWhy = async () => /till-\d+ does not reach stock: \w/.test((await describe()).stdout);
+    await site.until('the failure is described', saysWhy, 20_000);
+    await site.node('milan-1').start();
+    await site.until('milan-1 answers again', says(' milan-1'), 10_000);
+  },
+);
 
 /** The root publishes it without TLS, milan with it. Its node ends TLS. */
 test('users reach a service at each orchestrator that publishes it', async () => {

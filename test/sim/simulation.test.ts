@@ -62,7 +62,7 @@ describe('a deployment with any faults', () => {
     },
   );
 
-  it.each([17, 5].slice(0, series(1, 2)))(
+  it.each([17, 5].slice(0, series(0, 2)))(
     `recovers with seed %i and five clusters of ${NODES_PER_CLUSTER} nodes`,
     async (seed) => {
       const size = {

@@ -3,9 +3,9 @@
  * `npm run fuzz` tries more.
  */
 import { expect, test } from 'vitest';
+import { fuzz } from '../fuzz/fuzz.ts';
 import { type DockerRig, startDockerRig } from '../rig/docker.ts';
 import { series } from '../rig/series.ts';
-import { fuzz } from './fuzz.ts';
 
 const SPECS = series(40, 1_000);
 /** A third of them declare containers, and only these are applied. */

@@ -13,11 +13,11 @@ import {
 import { makeCertificateRequest, makeKey } from '../../src/adapters/tls/certificate-request.ts';
 import { joinParent } from '../../src/adapters/tls/join-client.ts';
 import { limits } from '../../src/core/base/limits.ts';
+import type { AttackInit } from '../hostile/attacker.ts';
 import { buildProgram, runProgram } from '../rig/child-program.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { rawRequest } from '../rig/raw-request.ts';
 import { series } from '../rig/series.ts';
-import type { AttackInit } from './attacker.ts';
 
 /** Tells a blocked orchestrator from a busy machine. */
 const ANSWER_MS = 15_000;
@@ -35,7 +35,7 @@ beforeAll(async () => {
   // On a busy machine a restarted node must not count as lost.
   await site.apply('root', 'web', { replicas: 4, disconnect: { lostAfter: '1h' } });
   await site.running('root', 'web', 4);
-  attacker = await buildProgram(join(import.meta.dirname, 'attacker.ts'));
+  attacker = await buildProgram(join(import.meta.dirname, '../hostile/attacker.ts'));
   const keyPem = await makeKey();
   const url = `https://127.0.0.1:${site.root.port}`;
   const token = await site.token('root', 'worker');

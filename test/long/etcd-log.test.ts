@@ -1,16 +1,16 @@
 /** Tests L1 to L5 for the log in a real etcd, with one replica. */
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
+import { describeLog, type LogPlace } from '../conformance/log.ts';
 import { buildProgram, runProgram } from '../rig/child-program.ts';
 import { EtcdSite } from '../rig/etcd-site.ts';
-import { describeLog, type LogPlace } from './log.ts';
 
 let site: EtcdSite;
 let victim: string;
 
 beforeAll(async () => {
   site = await EtcdSite.open();
-  victim = await buildProgram(join(import.meta.dirname, 'etcd-log-victim.ts'));
+  victim = await buildProgram(join(import.meta.dirname, '../conformance/etcd-log-victim.ts'));
 });
 
 afterAll(() => site.close());
