@@ -41,6 +41,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'core/tasks': core('artifacts', 'base', 'model', 'capacity', 'formation'),
   'core/artifacts': core('base', 'model'),
   'core/upgrade': core('base', 'model'),
+  'core/access': core('base', 'model'),
   'core/migration': core('base', 'model'),
   'core/connections': core('base', 'model'),
   'core/kinds': core('base', 'formation', 'model', 'orchestrator', 'tasks'),

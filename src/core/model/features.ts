@@ -28,7 +28,7 @@ const NAMED_FEATURES = [
  * Release 0.1 refuses a child whose version has more than 64 characters with its features. So later
  * features are announced by their number: `2` means the first two. Add new features at the end.
  */
-const COUNTED_FEATURES = ['operations', 'runtimes'] as const;
+const COUNTED_FEATURES = ['operations', 'runtimes', 'access', 'scale'] as const;
 
 export const FEATURES = [...NAMED_FEATURES, ...COUNTED_FEATURES] as const;
 export type Feature = (typeof FEATURES)[number];

@@ -1,0 +1,70 @@
+/** The permissions of which roles consist, and the roles that always exist (docs/access.md). */
+
+/** A binding can limit these to namespaces. */
+export const NAMESPACE_PERMISSIONS = [
+  'services.read',
+  'services.write',
+  'tasks.read',
+  'tasks.write',
+  'objects.read',
+  'objects.write',
+  'configs.read',
+  'configs.write',
+  'secrets.read',
+  'secrets.write',
+  'topologies.read',
+  'topologies.write',
+  'logs.read',
+  'instances.exec',
+  'host.mounts',
+  'host.network',
+  'host.capabilities',
+  'host.devices',
+  'host.user',
+  'host.unisolated',
+  'host.actions',
+] as const;
+
+/** These concern the whole orchestrator. */
+export const SYSTEM_PERMISSIONS = [
+  'nodes.read',
+  'nodes.write',
+  'system.read',
+  'system.write',
+  'namespaces.write',
+  'users.read',
+  'users.write',
+  'audit.read',
+] as const;
+
+export const PERMISSIONS = [...NAMESPACE_PERMISSIONS, ...SYSTEM_PERMISSIONS] as const;
+export type Permission = (typeof PERMISSIONS)[number];
+
+const VIEWER = [
+  'services.read',
+  'tasks.read',
+  'objects.read',
+  'configs.read',
+  'topologies.read',
+  'logs.read',
+  'nodes.read',
+] as const;
+
+const DEVELOPER = [
+  ...VIEWER,
+  'services.write',
+  'tasks.write',
+  'objects.write',
+  'configs.write',
+  'secrets.read',
+  'secrets.write',
+  'instances.exec',
+] as const;
+
+export const BUILT_IN_ROLES = {
+  admin: PERMISSIONS,
+  provider: ['nodes.read', 'nodes.write', 'system.read'],
+  operator: [...DEVELOPER, 'topologies.write'],
+  developer: DEVELOPER,
+  viewer: VIEWER,
+} as const satisfies Record<string, readonly Permission[]>;

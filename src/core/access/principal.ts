@@ -1,0 +1,43 @@
+/**
+ * The sender of a request, and the one function that decides what the sender may do (ADR 0041).
+ *
+ *  AC1. A request is allowed only if one grant allows it. No grant forbids.
+ *  AC2. A grant for namespaces does not reach resources that were declared above its binding. So a
+ *       site's own `shop` gives no access to the `shop` of its parent.
+ *  AC3. A grant for namespaces gives no permission for the system, except to see the machines.
+ */
+import { type Permission, SYSTEM_PERMISSIONS } from './permissions.ts';
+
+/** What one binding gives at this orchestrator. */
+export interface Grant {
+  readonly permissions: readonly Permission[];
+  /** Null: all namespaces, and the system. */
+  readonly namespaces: readonly string[] | null;
+  /** How many levels above this orchestrator the binding was declared. */
+  readonly level: number;
+}
+
+export interface Principal {
+  /** For events and the audit trail. */
+  readonly name: string;
+  readonly grants: readonly Grant[];
+}
+
+/** The place of a resource. */
+export interface Scope {
+  readonly namespace: string;
+  /** How many levels above this orchestrator the resource was declared. */
+  readonly level: number;
+}
+
+const OF_SYSTEM: ReadonlySet<Permission> = new Set(SYSTEM_PERMISSIONS);
+
+/** Without a scope, the permission is required for all namespaces. */
+export function isAllowed({ grants }: Principal, permission: Permission, scope?: Scope): boolean {
+  return grants.some(({ level, namespaces, permissions }) => {
+    if (!permissions.includes(permission)) return false;
+    if (namespaces === null) return true;
+    if (OF_SYSTEM.has(permission)) return permission === 'nodes.read';
+    return scope !== undefined && scope.level <= level && namespaces.includes(scope.namespace);
+  });
+}
