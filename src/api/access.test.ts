@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { authenticate } from '../adapters/tls/token-secret.ts';
-import { checkAccess } from './access.ts';
+import { refused } from '../core/base/result.ts';
+import { authenticateUser } from './access.ts';
 
 test('a malformed token is the same as no token', () => {
-  const check = () =>
-    checkAccess('viewer', 'Bearer tdl1.x', (text) => authenticate(text, () => undefined, 0));
+  const malformed = { code: 'token_malformed', what: '', details: [] } as const;
+  const check = () => authenticateUser({ authenticate: () => refused(malformed) }, 'Bearer tdl1.x');
   expect(check).toThrow(expect.objectContaining({ code: 'unauthenticated' }));
 });

@@ -1,70 +1,80 @@
 /**
- * The access that each route requires. The default is `viewer`, also for unknown routes, so that an
- * unauthenticated client cannot find out which routes exist.
+ * Who sends a request, and whether its route accepts the sender (ADR 0041). Each route names one of
+ * these in its `config`. Otherwise the API does not start.
  *
- *   stranger     no authentication
- *   certificate  the certificate of a member; the route checks it
- *   viewer       a token with the role viewer or admin
- *   admin        a token with the role admin
+ *   permission: 'logs.read'  a user with this permission
+ *   permission: 'any'        any user; the permission depends on the request
+ *   access: 'certificate'    a member; the route checks its certificate
+ *   access: 'stranger'       no authentication
  *
- * The parent has the rights of an admin, over a connection that this orchestrator has opened. It
- * checks its own users. If it forwards the request of a viewer, it says so in `ROLE_HEADER`.
+ * Unknown routes count as `any`, so that a stranger cannot find out which routes exist.
  */
-import type { Result } from '../core/base/result.ts';
+import type { IncomingHttpHeaders } from 'node:http';
+import type { FastifyContextConfig, RouteOptions } from 'fastify';
+import { BUILT_IN_ROLES, type Permission } from '../core/access/permissions.ts';
+import { isAllowed, type Principal, principalOfRole } from '../core/access/principal.ts';
+import { assert } from '../core/base/assert.ts';
 import { CodedError, ERRORS } from '../core/model/errors.ts';
-import type { RequestRefusal } from '../core/model/requests.ts';
-import type { TokenRole, UserRole } from '../core/model/token.ts';
+import type { UserRole } from '../core/model/token.ts';
+import type { Backend } from './backend.ts';
 import { refusalError } from './errors.ts';
-
-export type Access = 'stranger' | 'certificate' | 'viewer' | 'admin';
 
 /** In a request of the parent: the role of its user. */
 export const ROLE_HEADER = 'tendril-role';
+/** In a request of the parent: the name of its user. */
+export const ACTOR_HEADER = 'tendril-actor';
+const ACTOR_PATTERN = /^[ -~]{1,200}$/;
 
-export type Authenticate = (
-  tokenText: string,
-) => Result<{ readonly role: TokenRole }, RequestRefusal>;
-
-/** Whether the route reads the body of a request before the client is authenticated. */
-export function isBeforeToken(access: Access | undefined): boolean {
-  return access === 'stranger' || access === 'certificate';
+export function assertAccessIsNamed({ config, method, url }: RouteOptions): void {
+  assert(
+    (config?.access === undefined) !== (config?.permission === undefined),
+    `the route ${method} ${url} names either its permission or its access`,
+  );
 }
 
-/**
- * Returns the role of the user; null: the route needs no token. Throws `unauthenticated`,
- * `forbidden` or what `authenticate` refuses with.
- */
-export function checkAccess(
-  access: Access,
+/** Whether the route reads the body of a request before the client is authenticated. */
+export function isBeforeToken({ access }: FastifyContextConfig): boolean {
+  return access !== undefined;
+}
+
+/** Throws `unauthenticated`, or what the backend refuses with. */
+export function authenticateUser(
+  backend: Pick<Backend, 'authenticate'>,
   authorization: string | undefined,
-  authenticate: Authenticate,
-): UserRole | null {
-  if (isBeforeToken(access)) return null;
+): Principal {
   const tokenText = bearerToken(authorization);
   if (tokenText === undefined)
     throw new CodedError('unauthenticated', 'expected a header "Authorization: Bearer TOKEN"');
-  const authenticated = authenticate(tokenText);
+  const authenticated = backend.authenticate(tokenText);
   if (!authenticated.ok && authenticated.error.code === 'token_malformed')
     throw new CodedError(
       'unauthenticated',
       `the header contains no token. ${ERRORS.token_malformed.hint}`,
     );
   if (!authenticated.ok) throw refusalError(authenticated.error);
-  return checkRole(authenticated.value.role, access);
+  return authenticated.value;
 }
 
-/** The same for a request of the parent. `header`: its `ROLE_HEADER`. */
-export function checkParentAccess(
-  access: Access,
-  header: string | string[] | undefined,
-): UserRole | null {
-  if (isBeforeToken(access)) return null;
-  return checkRole(header === undefined || header === 'admin' ? 'admin' : 'viewer', access);
+/** The sender of a request that arrives over a connection with the parent. */
+export function principalFromParent(headers: IncomingHttpHeaders): Principal {
+  const { [ACTOR_HEADER]: actor, [ROLE_HEADER]: role = 'admin' } = headers;
+  const isNamed = typeof actor === 'string' && ACTOR_PATTERN.test(actor);
+  const name = isNamed ? `${actor} of the parent` : 'the parent';
+  return principalOfRole(name, role === 'admin' ? 'admin' : 'viewer');
 }
 
-export function checkRole(role: TokenRole, access: Access): UserRole {
-  if (role === 'admin' || (role === 'viewer' && access === 'viewer')) return role;
-  throw new CodedError('forbidden', `the role is ${role}, required is ${access}`);
+/** Throws `forbidden`. */
+export function checkPermission(principal: Principal, permission: Permission): void {
+  if (!isAllowed(principal, permission))
+    throw new CodedError('forbidden', `${principal.name} lacks the permission ${permission}`);
+}
+
+/** The role with which a request goes to a cluster. Throws `forbidden`. */
+export function roleOf(principal: Principal, isChange: boolean): UserRole {
+  if (BUILT_IN_ROLES.admin.every((permission) => isAllowed(principal, permission))) return 'admin';
+  for (const permission of BUILT_IN_ROLES[isChange ? 'admin' : 'viewer'])
+    checkPermission(principal, permission);
+  return 'viewer';
 }
 
 /** The token in an Authorization header. */

@@ -17,6 +17,7 @@ import fastify, {
   type LightMyRequestResponse,
 } from 'fastify';
 import type { ZodTypeProvider } from 'fastify-type-provider-zod';
+import { ANONYMOUS } from '../core/access/principal.ts';
 import { FairQueue } from '../core/base/fair-queue.ts';
 import { limits as defaultLimits } from '../core/base/limits.ts';
 import { TUNNEL_PATH } from '../core/model/connections.ts';
@@ -24,7 +25,13 @@ import { DEBUG_PATH } from '../core/model/debug.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { REPLICAS_HEADER } from '../core/model/leadership.ts';
 import { asRequest } from '../formats/web-socket-proxy.ts';
-import { checkAccess, checkParentAccess, isBeforeToken, ROLE_HEADER } from './access.ts';
+import {
+  assertAccessIsNamed,
+  authenticateUser,
+  checkPermission,
+  isBeforeToken,
+  principalFromParent,
+} from './access.ts';
 import { schemaController } from './compilers.ts';
 import type { Api, ApiComponents, ApiLimits, RouteContext } from './context.ts';
 import { errorBody, knownError, statusOf } from './errors.ts';
@@ -196,7 +203,7 @@ function addBodyParser(app: Api): void {
         done(error as Error);
       }
     };
-    if (isBeforeToken(request.routeOptions.config.access)) unverifiedBodies.add(request.ip, parse);
+    if (isBeforeToken(request.routeOptions.config)) unverifiedBodies.add(request.ip, parse);
     else parse();
   });
 }
@@ -214,22 +221,24 @@ function addHooks(
   isTrusted: (request: IncomingMessage) => boolean,
 ): void {
   const { limits } = context;
-  app.decorateRequest('role', null);
+  app.addHook('onRoute', assertAccessIsNamed);
+  app.decorateRequest('principal');
   app.addHook('onRequest', async (request, reply) => {
-    const { access = 'viewer' } = request.routeOptions.config;
-    if (isTrusted(request.raw)) {
-      request.role = checkParentAccess(access, request.headers[ROLE_HEADER]);
-      return;
-    }
-    request.role = checkAccess(access, request.headers.authorization, (token) =>
-      context.backend.authenticate(token),
-    );
-    const replicas = request.role === null ? [] : (context.replicaUrls?.() ?? []);
+    const { config } = request.routeOptions;
+    request.principal = ANONYMOUS;
+    if (isBeforeToken(config)) return;
+    const isParent = isTrusted(request.raw);
+    request.principal = isParent
+      ? principalFromParent(request.headers)
+      : authenticateUser(context.backend, request.headers.authorization);
+    const { permission = 'any' } = config;
+    if (permission !== 'any') checkPermission(request.principal, permission);
+    const replicas = isParent ? [] : (context.replicaUrls?.() ?? []);
     if (replicas.length > 0) reply.header(REPLICAS_HEADER, replicas.join(' '));
   });
   const unauthenticatedLimits = { ...limits, requestBodyBytes: limits.strangerBodyBytes };
   app.addHook('preParsing', async (request, _reply, payload) => {
-    const isUnauthenticated = isBeforeToken(request.routeOptions.config.access);
+    const isUnauthenticated = isBeforeToken(request.routeOptions.config);
     return limitBody(
       request,
       payload,

@@ -3,6 +3,7 @@
  * are answered from memory. Writes resolve when they are committed.
  */
 import type { Duplex, Readable } from 'node:stream';
+import type { Principal } from '../core/access/principal.ts';
 import type { Result } from '../core/base/result.ts';
 import type { PoolNode } from '../core/formation/pool.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
@@ -15,7 +16,6 @@ import type { RebalancePlan, RebalanceRequest } from '../core/model/rebalance.ts
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { RunSelection, RunView } from '../core/model/run-view.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/self-organising.ts';
-import type { TokenRole } from '../core/model/token.ts';
 import type {
   ChildView,
   ChosenInstance,
@@ -119,8 +119,8 @@ export interface Backend {
    * with a CodedError.
    */
   dialChild(child: string): Promise<Duplex>;
-  /** The role behind a bearer token. */
-  authenticate(tokenText: string): Result<{ readonly role: TokenRole }, RequestRefusal>;
+  /** The user behind a bearer token. */
+  authenticate(tokenText: string): Result<Principal, RequestRefusal>;
   /** Prometheus text format. */
   metrics(): Promise<string>;
 }

@@ -10,6 +10,8 @@ import type {
   RawServerDefault,
 } from 'fastify';
 import type { ZodTypeProvider } from 'fastify-type-provider-zod';
+import type { Permission } from '../core/access/permissions.ts';
+import type { Principal } from '../core/access/principal.ts';
 import type { limits } from '../core/base/limits.ts';
 import type { BlobReference } from '../core/model/artifact.ts';
 import type { DebugOrder } from '../core/model/debug.ts';
@@ -26,11 +28,9 @@ import type { ChildPeer } from '../core/model/membership.ts';
 import type { ObjectUse, ObjectView } from '../core/model/object.ts';
 import type { GroupView, ReplicaPeer } from '../core/model/replicas.ts';
 import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
-import type { UserRole } from '../core/model/token.ts';
 import type { UpgradeOrder, UpgradeReport } from '../core/model/upgrade.ts';
 import { validate } from '../core/model/validation.ts';
 import type { Clock } from '../ports/clock.ts';
-import type { Access } from './access.ts';
 import { actorOf } from './actor.ts';
 import type { Backend } from './backend.ts';
 import { invalid, refusalError } from './errors.ts';
@@ -39,12 +39,14 @@ import type { OpenStreams } from './streams.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** Null: the route needs no token. */
-    role: UserRole | null;
+    /** `ANONYMOUS` on routes that need no token. */
+    principal: Principal;
   }
   interface FastifyContextConfig {
-    /** Default: `viewer` (access.ts). */
-    access?: Access;
+    /** Of a route for users (access.ts). */
+    permission?: Permission | 'any';
+    /** Of a route that needs no token. */
+    access?: 'stranger' | 'certificate';
     /** Errors of this route, in addition to those of all routes. For the OpenAPI document. */
     errors?: readonly ErrorCode[];
   }

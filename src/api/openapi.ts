@@ -61,11 +61,11 @@ const WITH_TOKEN: readonly ErrorCode[] = [
 function withErrors(): SwaggerTransform {
   return (input) => {
     const transformed = jsonSchemaTransform(input as Parameters<typeof jsonSchemaTransform>[0]);
-    const { access = 'viewer', errors = [] } = input.route.config ?? {};
+    const { errors = [], permission } = input.route.config ?? {};
     const { body, params, querystring } = input.schema ?? {};
     const codes = [
       ...(body || params || querystring ? WITH_INPUT : []),
-      ...(access === 'viewer' || access === 'admin' ? WITH_TOKEN : []),
+      ...(permission ? WITH_TOKEN : []),
       ...(body ? WITH_BODY : []),
       ...errors,
       ...ANY_ROUTE,
@@ -73,7 +73,8 @@ function withErrors(): SwaggerTransform {
     const schema = transformed.schema as Record<string, unknown>;
     if (schema.hide) return transformed;
     schema.response = { ...describedSuccess(schema), ...errorResponses(codes) };
-    if (access === 'stranger' || access === 'certificate') schema.security = [];
+    if (permission === undefined) schema.security = [];
+    else schema['x-permission'] = permission;
     return transformed;
   };
 }

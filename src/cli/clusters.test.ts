@@ -133,7 +133,9 @@ describe('context add', () => {
   it('saves the address, the token and the CA', async () => {
     expect((await add('desk', VIEWER)).stdout).toContain(`context desk added: ${rig.url}\n`);
     expect((await rig.run('--context desk get svc -o name')).stdout).toBe('service/web\n');
-    expect((await rig.run('--context desk scale web 1')).stderr).toContain('the role is viewer');
+    expect((await rig.run('--context desk scale web 1')).stderr).toContain(
+      'permission services.write',
+    );
   });
 
   it('saves no token that the orchestrator refuses', async () => {

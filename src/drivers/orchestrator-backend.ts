@@ -1,7 +1,8 @@
 /** Answers the reads and writes of the API from a running orchestrator. */
 import type { Duplex, Readable } from 'node:stream';
+import { type Principal, principalOfRole } from '../core/access/principal.ts';
 import { must } from '../core/base/assert.ts';
-import { type Result, refused } from '../core/base/result.ts';
+import { ok, type Result, refused } from '../core/base/result.ts';
 import type { PoolNode } from '../core/formation/pool.ts';
 import type { Impact } from '../core/kinds/impact.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
@@ -19,7 +20,7 @@ import type { GroupView } from '../core/model/replicas.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { RunSelection, RunView } from '../core/model/run-view.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/self-organising.ts';
-import type { TokenRole } from '../core/model/token.ts';
+import type { UserRole } from '../core/model/token.ts';
 import type {
   ChildView,
   ChosenInstance,
@@ -57,7 +58,7 @@ export interface BackendComponents
     text: string,
     find: (id: string) => TokenRecord | undefined,
     nowMs: number,
-  ) => Result<{ readonly role: TokenRole }, RequestRefusal>;
+  ) => Result<{ readonly id: string; readonly role: UserRole }, RequestRefusal>;
   readonly metrics: () => Promise<string>;
   /** Null if the operator gave no file. */
   readonly positions: UserPositions | null;
@@ -356,10 +357,11 @@ export class OrchestratorBackend {
     return this.#components.dialChild(child);
   }
 
-  authenticate(tokenText: string): Result<{ readonly role: TokenRole }, RequestRefusal> {
+  authenticate(tokenText: string): Result<Principal, RequestRefusal> {
     const { checkToken, clock, driver } = this.#components;
     const answer = checkToken(tokenText, (id) => this.#state.tokens.get(id), clock.nowMs());
-    if (answer.ok || answer.error.code !== 'token_unknown' || driver.core.isInformed) return answer;
+    if (answer.ok) return ok(principalOfRole(`token ${answer.value.id}`, answer.value.role));
+    if (answer.error.code !== 'token_unknown' || driver.core.isInformed) return answer;
     return refused({
       code: 'no_quorum',
       what: 'this replica has not heard of a leader since it was started',

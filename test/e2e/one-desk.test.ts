@@ -48,7 +48,7 @@ test('the context of a site behind NAT leads through the root, and a viewer stay
     site.cli('--context', 'shop', 'scale', 'pos', '0'),
   ]);
   expect(read.stdout).toBe('service/pos\n');
-  expect(written.stderr).toContain('the role is viewer');
+  expect(written.stderr).toContain('permission services.write');
 });
 
 test('drain --wait returns when the node is empty, or names what cannot leave', async () => {

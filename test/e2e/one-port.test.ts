@@ -165,7 +165,7 @@ test('a viewer sees everything and changes nothing', async () => {
     'garching/garching-1',
   );
   expect(denied.exitCode).toBe(4);
-  expect(denied.stderr).toContain('error: The role of this token does not allow the request');
+  expect(denied.stderr).toContain('error: The request is not allowed');
   expect((await site.api('root').status()).log).toEqual(before.log);
 });
 

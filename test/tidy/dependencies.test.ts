@@ -44,7 +44,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'core/access': core('base', 'model'),
   'core/migration': core('base', 'model'),
   'core/connections': core('base', 'model'),
-  'core/kinds': core('base', 'formation', 'model', 'orchestrator', 'tasks'),
+  'core/kinds': core('access', 'base', 'formation', 'model', 'orchestrator', 'tasks'),
   'core/orchestrator': core(
     'artifacts',
     'base',
@@ -97,7 +97,15 @@ const rules: Readonly<Record<string, Rule>> = {
     node: true,
   },
   api: {
-    modules: ['core/base', 'core/formation', 'core/kinds', 'core/model', 'ports', 'formats'],
+    modules: [
+      'core/access',
+      'core/base',
+      'core/formation',
+      'core/kinds',
+      'core/model',
+      'ports',
+      'formats',
+    ],
     packages: ['zod/mini', 'fastify', '@fastify/swagger', 'fastify-type-provider-zod'],
     node: true,
   },

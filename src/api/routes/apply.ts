@@ -10,6 +10,7 @@ import { topologyKind } from '../../core/kinds/topology/kind.ts';
 import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
 import type { ServiceSpec } from '../../core/model/service.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
+import { checkPermission } from '../access.ts';
 import { actorOf } from '../actor.ts';
 import { type Api, idempotencyKey, type RouteContext } from '../context.ts';
 import { errorBody, refusalError } from '../errors.ts';
@@ -35,10 +36,12 @@ export function applyRoutes(api: Api, context: RouteContext): void {
         body: applyBodySchema,
         response: { 200: applyAnswerSchema },
       },
-      config: { access: 'admin', errors: ['invalid_manifest', 'unknown_kind'] },
+      config: { permission: 'any', errors: ['invalid_manifest', 'unknown_kind'] },
     },
     async (request) => {
       const resources = readResources(request.body.resources);
+      for (const resource of resources)
+        checkPermission(request.principal, ofResource(resource).permissions.write);
       if (request.query.dryRun)
         return { items: resources.map((resource) => difference(context, resource)) };
       const key = idempotencyKey(request);

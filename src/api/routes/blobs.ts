@@ -41,7 +41,7 @@ function userRoutes(api: Api, context: RouteContext, blobs: BlobService): void {
         querystring: blobQuerySchema,
         response: { 200: blobProgressSchema },
       },
-      config: { access: 'admin', errors: [...errors, 'too_large', 'too_slow'] },
+      config: { permission: 'objects.write', errors: [...errors, 'too_large', 'too_slow'] },
     },
     async (request) => {
       const piece = request.body ?? Buffer.alloc(0);
@@ -62,7 +62,7 @@ function userRoutes(api: Api, context: RouteContext, blobs: BlobService): void {
         querystring: blobQuerySchema,
         produces: [PIECE_TYPE],
       },
-      config: { errors },
+      config: { permission: 'objects.read', errors },
     },
     async (request, reply) => {
       const signal = context.streams.enter(reply);

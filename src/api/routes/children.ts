@@ -36,6 +36,7 @@ export function childRoutes(api: Api, context: RouteContext): void {
         querystring: nodesQuerySchema,
         response: { 200: nodeListSchema },
       },
+      config: { permission: 'nodes.read' },
     },
     async (request, reply) => {
       const { recursive, withinMs } = request.query;
@@ -58,6 +59,7 @@ export function childRoutes(api: Api, context: RouteContext): void {
         tags: ['clusters'],
         response: { 200: clusterListSchema },
       },
+      config: { permission: 'nodes.read' },
     },
     () => ({ items: context.backend.children().filter((child) => child.kind === 'cluster') }),
   );
@@ -72,7 +74,7 @@ export function childRoutes(api: Api, context: RouteContext): void {
         params: nodeParamsSchema,
         response: { 200: nodeUsageViewSchema },
       },
-      config: { errors: ['not_found', 'unreachable'] },
+      config: { permission: 'nodes.read', errors: ['not_found', 'unreachable'] },
     },
     async (request, reply) => {
       const { name } = request.params;
@@ -118,7 +120,7 @@ function oneChildRoutes(api: Api, context: RouteContext, kind: Kind): void {
         params,
         response: { 200: childViewSchema },
       },
-      config: { errors: ['not_found', 'unreachable'] },
+      config: { permission: 'nodes.read', errors: ['not_found', 'unreachable'] },
     },
     async (request, reply) => {
       const { name } = request.params;
@@ -138,7 +140,7 @@ function oneChildRoutes(api: Api, context: RouteContext, kind: Kind): void {
   if (kind === 'node') labelRoute(api, parts, write);
 }
 
-const config = { access: 'admin', errors: ['not_found', 'unreachable'] } as const;
+const config = { permission: 'nodes.write', errors: ['not_found', 'unreachable'] } as const;
 
 type WriteChild = (
   request: FastifyRequest,

@@ -7,7 +7,7 @@ import {
   pickHeaders,
   upgradeHeaders,
 } from '../../formats/web-socket-proxy.ts';
-import { checkRole, ROLE_HEADER } from '../access.ts';
+import { ROLE_HEADER, roleOf } from '../access.ts';
 import { actorHeader } from '../actor.ts';
 import { callChild } from '../child-api.ts';
 import { type Api, callSignal, type RouteContext } from '../context.ts';
@@ -51,7 +51,8 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
         tags: ['clusters'],
       },
       config: {
-        access: method === 'GET' ? 'viewer' : 'admin',
+        // The cluster checks the permission of its own route.
+        permission: 'any',
         errors: ['not_found', 'unreachable'],
       },
       handler: async (request, reply) => {
@@ -63,7 +64,7 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           throw new CodedError('not_found', `cluster ${name}`);
         if (rest.startsWith('..')) throw new CodedError('not_found', rest);
         const isDebug = isUpgrade(request.raw);
-        if (isDebug) checkRole(request.role ?? 'viewer', 'admin');
+        const role = roleOf(request.principal, isDebug || method !== 'GET');
         const streaming = isDebug
           ? superviseWebSocket(context, reply)
           : context.streams.enter(reply);
@@ -76,7 +77,7 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
             ...pickHeaders(request.headers, FORWARDED_REQUEST_HEADERS),
             ...actorHeader(request),
             ...upgradeHeaders(request.raw),
-            [ROLE_HEADER]: request.role ?? 'viewer',
+            [ROLE_HEADER]: role,
           },
           body: request.body as Readable | undefined,
           signal,

@@ -41,7 +41,7 @@ const forwardQuerySchema = z.strictObject({
 });
 
 const errors: readonly ErrorCode[] = ['not_found', 'conflict', 'node_unsuitable'];
-const config = { access: 'admin', errors } as const;
+const config = { permission: 'instances.exec', errors } as const;
 const description =
   'Upgrades to a WebSocket; docs/debugging.md describes its messages. name: an instance, or a service.';
 

@@ -27,6 +27,7 @@ export function decisionRoutes(api: Api, context: RouteContext): void {
         querystring: decisionsQuerySchema,
         response: { 200: decisionListSchema },
       },
+      config: { permission: 'services.read' },
     },
     ({ query: { limit = LISTED, after } }) => ({ items: [...backend.decisions(limit, after)] }),
   );
@@ -40,6 +41,7 @@ export function decisionRoutes(api: Api, context: RouteContext): void {
         tags,
         response: { 200: chainVerdictSchema },
       },
+      config: { permission: 'services.read' },
     },
     () => backend.verifyDecisions(),
   );
@@ -54,7 +56,7 @@ export function decisionRoutes(api: Api, context: RouteContext): void {
         params: decisionParamsSchema,
         response: { 200: decisionRecordSchema },
       },
-      config: { errors: ['not_found'] },
+      config: { permission: 'services.read', errors: ['not_found'] },
     },
     ({ params: { number } }) => {
       const record = backend.decision(number);

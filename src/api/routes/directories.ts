@@ -26,7 +26,7 @@ export function resolveRoute(api: Api, { backend }: RouteContext): void {
         querystring: resolveQuerySchema,
         response: { 200: chosenInstanceSchema },
       },
-      config: { errors: ['not_found', 'conflict'] },
+      config: { permission: 'services.read', errors: ['not_found', 'conflict'] },
     },
     ({ params: { name }, query }) => backend.resolve(name, query.for),
   );

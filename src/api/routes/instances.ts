@@ -45,6 +45,7 @@ function viewRoutes(api: Api, { backend }: RouteContext): void {
         querystring: instancesQuerySchema,
         response: { 200: instanceListSchema },
       },
+      config: { permission: 'services.read' },
     },
     ({ query: { service } }) => ({
       items: backend
@@ -63,7 +64,7 @@ function viewRoutes(api: Api, { backend }: RouteContext): void {
         params: instanceParamsSchema,
         response: { 200: instanceViewSchema },
       },
-      config: { errors: ['not_found'] },
+      config: { permission: 'services.read', errors: ['not_found'] },
     },
     ({ params: { id } }) => {
       const instance = backend.instance(id);
@@ -87,7 +88,7 @@ function migrateRoute(api: Api, context: RouteContext): void {
         body: migrateBodySchema,
         response: { 200: outcomeSchema },
       },
-      config: { access: 'admin', errors: ['not_found', 'conflict', 'impossible'] },
+      config: { permission: 'services.write', errors: ['not_found', 'conflict', 'impossible'] },
     },
     (request) => {
       const { id } = request.params;
@@ -116,7 +117,7 @@ function logsRoute(api: Api, context: RouteContext): void {
         querystring: logsQuerySchema,
         produces: ['text/plain'],
       },
-      config: { errors: ['not_found', 'conflict', 'unreachable'] },
+      config: { permission: 'logs.read', errors: ['not_found', 'conflict', 'unreachable'] },
     },
     async (request, reply) => {
       const { follow = false, node, tail, ...selection } = request.query;

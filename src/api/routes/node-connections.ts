@@ -18,7 +18,7 @@ export function nodeConnectionRoutes(api: Api, context: RouteContext): void {
         params: nodeParamsSchema,
         response: { 200: nodeConnectionsSchema },
       },
-      config: { errors: ['not_found', 'unreachable'] },
+      config: { permission: 'services.read', errors: ['not_found', 'unreachable'] },
     },
     async (request, reply) => {
       const { name } = request.params;

@@ -35,6 +35,7 @@ function readRoutes(api: Api, context: RouteContext): void {
         querystring: objectsQuerySchema,
         response: { 200: list(objectViewSchema) },
       },
+      config: { permission: 'objects.read' },
     },
     ({ query: { after, pattern } }) => ({
       items: backend.objects.matching(pattern, after).slice(0, OBJECTS_PAGE),
@@ -53,7 +54,7 @@ function readRoutes(api: Api, context: RouteContext): void {
         params: objectParamsSchema,
         response: { 200: objectViewSchema },
       },
-      config: { errors: ['not_found'] },
+      config: { permission: 'objects.read', errors: ['not_found'] },
     },
     ({ params: { key } }) => objectOf(context, key),
   );
@@ -70,7 +71,10 @@ function writeRoutes(api: Api, context: RouteContext): void {
         body: setObjectsBodySchema,
         response: { 200: outcomeSchema },
       },
-      config: { access: 'admin', errors: ['conflict', 'limit_reached', 'artifact_missing'] },
+      config: {
+        permission: 'objects.write',
+        errors: ['conflict', 'limit_reached', 'artifact_missing'],
+      },
     },
     (request): Promise<RequestOutcome> =>
       submit(context, request, { type: 'setObjects', objects: request.body.objects }),
@@ -86,7 +90,7 @@ function writeRoutes(api: Api, context: RouteContext): void {
         querystring: deleteObjectsQuerySchema,
         response: { 200: outcomeSchema },
       },
-      config: { access: 'admin', errors: ['not_found'] },
+      config: { permission: 'objects.write', errors: ['not_found'] },
     },
     (request): Promise<RequestOutcome> =>
       submit(context, request, { type: 'deleteObjects', pattern: request.query.pattern }),

@@ -26,7 +26,7 @@ export function operationRoutes(api: Api, context: RouteContext): void {
           params: nameParamsSchema,
           response: { 200: outcomeSchema },
         },
-        config: { access: 'admin', errors: ['not_found', 'conflict'] },
+        config: { permission: 'topologies.write', errors: ['not_found', 'conflict'] },
       },
       (request) => submit(context, request, { type, name: request.params.name }),
     );
@@ -41,7 +41,7 @@ export function operationRoutes(api: Api, context: RouteContext): void {
         body: dissolveBodySchema,
         response: { 200: outcomeSchema },
       },
-      config: { access: 'admin', errors: ['not_found', 'conflict'] },
+      config: { permission: 'topologies.write', errors: ['not_found', 'conflict'] },
     },
     (request) => {
       const { force, stop } = request.body;
@@ -60,6 +60,7 @@ export function operationRoutes(api: Api, context: RouteContext): void {
         tags,
         response: { 200: list(operationViewSchema) },
       },
+      config: { permission: 'topologies.read' },
     },
     () => ({ items: [...backend.operations()] }),
   );
@@ -74,7 +75,7 @@ export function operationRoutes(api: Api, context: RouteContext): void {
         params: nameParamsSchema,
         response: { 200: operationViewSchema },
       },
-      config: { errors: ['not_found'] },
+      config: { permission: 'topologies.read', errors: ['not_found'] },
     },
     ({ params: { name } }) => {
       const found = backend.operations().find(({ id }) => id === name);

@@ -28,6 +28,7 @@ export function poolRoutes(api: Api, context: RouteContext): void {
         querystring: poolQuerySchema,
         response: { 200: poolAnswerSchema },
       },
+      config: { permission: 'nodes.read' },
     },
     async (request, reply) => {
       const { exact, limit, near, recursive, selector, withinMs } = request.query;

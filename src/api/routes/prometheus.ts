@@ -19,6 +19,7 @@ export function prometheusRoutes(api: Api, context: RouteContext): void {
         tags,
         response: { 200: prometheusTargetsSchema },
       },
+      config: { permission: 'services.read' },
     },
     (request) =>
       backend
@@ -44,7 +45,7 @@ export function prometheusRoutes(api: Api, context: RouteContext): void {
         params: instanceParamsSchema,
         produces: ['text/plain'],
       },
-      config: { errors: ['not_found', 'unavailable', 'unreachable'] },
+      config: { permission: 'logs.read', errors: ['not_found', 'unavailable', 'unreachable'] },
     },
     async (request, reply) => {
       if (!readInstanceMetrics) throw new CodedError('unavailable', 'connections with instances');

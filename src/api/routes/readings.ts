@@ -21,6 +21,7 @@ export function readingRoutes(api: Api, { backend }: RouteContext): void {
         tags: ['system'],
         response,
       },
+      config: { permission: 'nodes.read' },
     },
     () => backend.readingsOf({ kind: 'all' }),
   );
@@ -35,7 +36,10 @@ export function readingRoutes(api: Api, { backend }: RouteContext): void {
           params: kind === 'service' ? readParamsSchema : nameParamsSchema,
           response,
         },
-        config: { errors: ['not_found'] },
+        config: {
+          permission: kind === 'service' ? 'services.read' : 'nodes.read',
+          errors: ['not_found'],
+        },
       },
       ({ params: { name } }) => {
         const exists =

@@ -22,7 +22,7 @@ export function rebalanceRoute(api: Api, { backend }: RouteContext): void {
         body: rebalanceRequestSchema,
         response: { 200: rebalancePlanSchema },
       },
-      config: { access: 'admin', errors: ['not_found', 'conflict'] },
+      config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
     },
     async (request) => {
       const plan = await backend.planRebalance(request.body);

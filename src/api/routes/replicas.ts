@@ -36,6 +36,7 @@ function userRoutes(api: Api, context: RouteContext, group: ReplicaGroup): void 
         tags,
         response: { 200: groupViewSchema },
       },
+      config: { permission: 'nodes.read' },
     },
     () => group.view(),
   );
@@ -51,7 +52,7 @@ function userRoutes(api: Api, context: RouteContext, group: ReplicaGroup): void 
         body: replicaRoleBodySchema,
         response: { 200: outcomeSchema },
       },
-      config: { access: 'admin', errors: ['not_found', 'conflict', 'limit_reached'] },
+      config: { permission: 'system.write', errors: ['not_found', 'conflict', 'limit_reached'] },
     },
     (request) =>
       submit(context, request, {

@@ -27,6 +27,7 @@ function readRoutes(kind: ResourceKind, api: Api, { backend }: RouteContext): vo
         tags,
         response: { 200: list(viewSchema) },
       },
+      config: { permission: kind.permissions.read },
     },
     () => ({ items: [...backend.resources(kind)] }),
   );
@@ -41,7 +42,7 @@ function readRoutes(kind: ResourceKind, api: Api, { backend }: RouteContext): vo
         params: readParamsSchema,
         response: { 200: viewSchema },
       },
-      config: { errors: ['not_found'] },
+      config: { permission: kind.permissions.read, errors: ['not_found'] },
     },
     (request) => {
       const view = backend.resource(kind, request.params.name);
@@ -67,7 +68,10 @@ function writeRoutes(kind: ResourceKind, api: Api, context: RouteContext): void 
         body: kind.schema,
         response: { 200: outcomeSchema },
       },
-      config: { access: 'admin', errors: ['impossible', 'limit_reached', 'conflict'] },
+      config: {
+        permission: kind.permissions.write,
+        errors: ['impossible', 'limit_reached', 'conflict'],
+      },
     },
     (request) => {
       const { metadata, spec } = request.body as Resource;
@@ -91,7 +95,7 @@ function writeRoutes(kind: ResourceKind, api: Api, context: RouteContext): void 
         params: nameParamsSchema,
         response: { 200: outcomeSchema },
       },
-      config: { access: 'admin', errors: ['not_found', 'conflict'] },
+      config: { permission: kind.permissions.write, errors: ['not_found', 'conflict'] },
     },
     (request) => submit(context, request, kind.deleteRequest(request.params.name)),
   );

@@ -35,6 +35,7 @@ function readRoutes(api: Api, { backend, clock }: RouteContext): void {
         querystring: runsQuerySchema,
         response: { 200: list(runViewSchema) },
       },
+      config: { permission: 'tasks.read' },
     },
     ({ query }) => ({ items: [...backend.runs({ ...query, limit: query.limit ?? PAGE })] }),
   );
@@ -51,7 +52,7 @@ function readRoutes(api: Api, { backend, clock }: RouteContext): void {
         querystring: runQuerySchema,
         response: { 200: runViewSchema },
       },
-      config: { errors: ['not_found'] },
+      config: { permission: 'tasks.read', errors: ['not_found'] },
     },
     async ({ params: { name }, query: { waitMs } }, reply) => {
       if (waitMs !== undefined) {
@@ -79,7 +80,7 @@ function writeRoutes(api: Api, context: RouteContext): void {
         body: submitRunsBodySchema,
         response: { 200: outcomeSchema },
       },
-      config: { access: 'admin', errors: ['not_found', 'conflict', 'limit_reached'] },
+      config: { permission: 'tasks.write', errors: ['not_found', 'conflict', 'limit_reached'] },
     },
     (request): Promise<RequestOutcome> => submit(context, request, submissionOf(request.body.runs)),
   );
@@ -94,7 +95,7 @@ function writeRoutes(api: Api, context: RouteContext): void {
         params: nameParamsSchema,
         response: { 200: outcomeSchema },
       },
-      config: { access: 'admin', errors: ['not_found'] },
+      config: { permission: 'tasks.write', errors: ['not_found'] },
     },
     (request): Promise<RequestOutcome> =>
       submit(context, request, { type: 'cancelRun', id: request.params.name }),

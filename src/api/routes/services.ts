@@ -24,7 +24,7 @@ export function serviceRoutes(api: Api, context: RouteContext): void {
         body: scaleBodySchema,
         response: { 200: outcomeSchema },
       },
-      config: { access: 'admin', errors: ['not_found', 'conflict', 'limit_reached'] },
+      config: { permission: 'services.write', errors: ['not_found', 'conflict', 'limit_reached'] },
     },
     (request): Promise<RequestOutcome> =>
       submit(context, request, {
@@ -49,7 +49,7 @@ function versionRoutes(api: Api, context: RouteContext): void {
         params: nameParamsSchema,
         response: { 200: versionListSchema },
       },
-      config: { errors: ['not_found'] },
+      config: { permission: 'services.read', errors: ['not_found'] },
     },
     (request) => {
       const versions = context.backend.versions(request.params.name);
@@ -69,7 +69,7 @@ function versionRoutes(api: Api, context: RouteContext): void {
         body: rollbackBodySchema,
         response: { 200: outcomeSchema },
       },
-      config: { access: 'admin', errors: ['not_found', 'conflict'] },
+      config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
     },
     (request): Promise<RequestOutcome> =>
       submit(context, request, {
@@ -94,7 +94,7 @@ function versionRoutes(api: Api, context: RouteContext): void {
           params: nameParamsSchema,
           response: { 200: outcomeSchema },
         },
-        config: { access: 'admin', errors: ['not_found', 'conflict'] },
+        config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
       },
       (request): Promise<RequestOutcome> =>
         submit(context, request, { type, name: request.params.name }),
@@ -112,7 +112,7 @@ function userRoute(api: Api, context: RouteContext): void {
         params: readParamsSchema,
         response: { 200: serviceUsersViewSchema },
       },
-      config: { errors: ['not_found'] },
+      config: { permission: 'services.read', errors: ['not_found'] },
     },
     (request) => {
       const { name } = request.params;

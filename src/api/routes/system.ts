@@ -34,6 +34,7 @@ export function systemRoutes(
         tags,
         response: { 200: statusViewSchema },
       },
+      config: { permission: 'any' },
     },
     () => context.backend.status(),
   );
@@ -42,9 +43,14 @@ export function systemRoutes(
   const sendMetrics = async (_request: unknown, reply: FastifyReply) =>
     reply.type('text/plain; version=0.0.4; charset=utf-8').send(await context.backend.metrics());
   const schema = { operationId: 'metrics', summary, tags, produces: ['text/plain'] };
-  api.get('/metrics', { schema }, sendMetrics);
+  const config = { permission: 'system.read' } as const;
+  api.get('/metrics', { schema, config }, sendMetrics);
   // A parent forwards only paths below /v1.
-  api.get('/v1/metrics', { schema: { hide: true } }, sendMetrics);
+  api.get('/v1/metrics', { schema: { hide: true }, config }, sendMetrics);
 
-  api.get('/openapi.json', { schema: { hide: true } }, openApiDocument);
+  api.get(
+    '/openapi.json',
+    { schema: { hide: true }, config: { permission: 'any' } },
+    openApiDocument,
+  );
 }

@@ -24,6 +24,7 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
         tags,
         response: { 200: tokenListSchema },
       },
+      config: { permission: 'system.read' },
     },
     () => ({ items: [...context.backend.tokens()] }),
   );
@@ -40,7 +41,7 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
         body: createTokenBodySchema,
         response: { 200: createdTokenSchema },
       },
-      config: { access: 'admin', errors: ['conflict', 'limit_reached'] },
+      config: { permission: 'users.write', errors: ['conflict', 'limit_reached'] },
     },
     async (request) => {
       const { role } = request.body;
@@ -77,7 +78,7 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
         params: tokenParamsSchema,
         response: { 200: outcomeSchema },
       },
-      config: { access: 'admin', errors: ['not_found'] },
+      config: { permission: 'users.write', errors: ['not_found'] },
     },
     (request) => submit(context, request, { type: 'revokeToken', id: request.params.id }),
   );

@@ -22,6 +22,7 @@ export function topRoute(api: Api, context: RouteContext): void {
         querystring: z.object({ withinMs: z.optional(integerText(30_000)) }),
         response: { 200: topViewSchema },
       },
+      config: { permission: 'nodes.read' },
     },
     async ({ query: { withinMs = WITHIN_MS } }, reply) => {
       const { signal } = callSignal(reply, context.clock);

@@ -23,7 +23,7 @@ export function upgradeRoutes(api: Api, { replicas }: RouteContext, router: Upgr
         params: nameParamsSchema,
         ...exchange,
       },
-      config: { access: 'admin', errors: ['not_found', 'conflict', 'unreachable'] },
+      config: { permission: 'system.write', errors: ['not_found', 'conflict', 'unreachable'] },
     },
     (request) => router.send(request.params.name, request.body, actorOf(request)),
   );
@@ -38,7 +38,7 @@ export function upgradeRoutes(api: Api, { replicas }: RouteContext, router: Upgr
         params: nameParamsSchema,
         response: { 200: emptySchema },
       },
-      config: { access: 'admin' },
+      config: { permission: 'nodes.write' },
     },
     ({ params }) => {
       router.expectRestart(params.name);

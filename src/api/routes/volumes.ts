@@ -14,6 +14,7 @@ export function volumeRoutes(api: Api, { backend }: RouteContext): void {
         tags,
         response: { 200: volumeListSchema },
       },
+      config: { permission: 'services.read' },
     },
     () => ({ items: [...backend.volumes()] }),
   );
@@ -28,7 +29,7 @@ export function volumeRoutes(api: Api, { backend }: RouteContext): void {
         params: volumeParamsSchema,
         response: { 200: outcomeSchema },
       },
-      config: { access: 'admin', errors: ['not_found', 'conflict', 'unreachable'] },
+      config: { permission: 'services.write', errors: ['not_found', 'conflict', 'unreachable'] },
     },
     ({ params: { name } }) => {
       const [owner = '', volume = ''] = name.split('/');

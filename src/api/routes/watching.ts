@@ -22,6 +22,7 @@ export function watchRoutes(api: Api, context: RouteContext): void {
         querystring: eventsQuerySchema,
         response: { 200: eventListSchema },
       },
+      config: { permission: 'any' },
     },
     (request, reply) => {
       const after = request.query.after ?? 0;
@@ -53,6 +54,7 @@ export function watchRoutes(api: Api, context: RouteContext): void {
         querystring: watchQuerySchema,
         produces: ['text/event-stream'],
       },
+      config: { permission: 'any' },
     },
     (request, reply) => {
       const kinds = request.query.kind ?? new Set(WATCH_KINDS.filter((kind) => kind !== 'event'));

@@ -1,6 +1,7 @@
 /** A backend in memory that applies requests at once, to test the API. */
 
 import type { Duplex, Readable } from 'node:stream';
+import { type Principal, principalOfRole } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
@@ -18,7 +19,6 @@ import type { SecretCipher } from '../../core/model/secrets.ts';
 import type { ServiceDirectory } from '../../core/model/self-organising.ts';
 import type { ServiceSpec } from '../../core/model/service.ts';
 import { changeOf } from '../../core/model/spec-change.ts';
-import type { TokenRole } from '../../core/model/token.ts';
 import type {
   ChildView,
   ChosenInstance,
@@ -46,11 +46,6 @@ type Outcome = Result<RequestOutcome, RequestRefusal>;
 export const ADMIN = 'admin-token';
 export const VIEWER = 'viewer-token';
 export const WORKER = 'worker-token';
-const ROLES: Readonly<Record<string, TokenRole>> = {
-  [ADMIN]: 'admin',
-  [VIEWER]: 'viewer',
-  [WORKER]: 'worker',
-};
 
 /** Seals nothing, so a test finds a value that the API shows. */
 const READABLE: SecretCipher = { seal: (text) => text, open: (text) => text, digest: () => '' };
@@ -66,6 +61,11 @@ export class MemoryBackend implements Backend {
   readonly #events: EventView[] = [];
   readonly #listeners = new Set<(change: ViewChange) => void>();
   readonly #answered = new Map<string, Outcome>();
+  /** By token. */
+  readonly principals = new Map([
+    [ADMIN, principalOfRole('token admin', 'admin')],
+    [VIEWER, principalOfRole('token viewer', 'viewer')],
+  ]);
   /** By cluster: opens a connection to its API. */
   readonly dialling = new Map<string, () => Promise<Duplex>>();
   /** By instance: its output. */
@@ -398,9 +398,10 @@ export class MemoryBackend implements Backend {
       : Promise.reject(new CodedError('unreachable', `cluster ${child} has no link`));
   }
 
-  authenticate(tokenText: string): Result<{ readonly role: TokenRole }, RequestRefusal> {
-    const role = ROLES[tokenText];
-    return role ? ok({ role }) : refused({ code: 'token_unknown', what: '', details: [] });
+  authenticate(tokenText: string): Result<Principal, RequestRefusal> {
+    const principal = this.principals.get(tokenText);
+    const code = tokenText === WORKER ? 'forbidden' : 'token_unknown';
+    return principal ? ok(principal) : refused({ code, what: '', details: [] });
   }
 
   metrics = async () => 'tendril_services 0\n';

@@ -68,3 +68,9 @@ export const BUILT_IN_ROLES = {
   developer: DEVELOPER,
   viewer: VIEWER,
 } as const satisfies Record<string, readonly Permission[]>;
+
+/** The rights of tokens that belong to no user. They are the same as in releases without users. */
+export const TOKEN_PERMISSIONS = {
+  admin: PERMISSIONS,
+  viewer: [...VIEWER, 'secrets.read', 'system.read'],
+} as const satisfies Record<string, readonly Permission[]>;

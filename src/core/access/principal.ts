@@ -6,7 +6,7 @@
  *       site's own `shop` gives no access to the `shop` of its parent.
  *  AC3. A grant for namespaces gives no permission for the system, except to see the machines.
  */
-import { type Permission, SYSTEM_PERMISSIONS } from './permissions.ts';
+import { type Permission, SYSTEM_PERMISSIONS, TOKEN_PERMISSIONS } from './permissions.ts';
 
 /** What one binding gives at this orchestrator. */
 export interface Grant {
@@ -28,6 +28,14 @@ export interface Scope {
   readonly namespace: string;
   /** How many levels above this orchestrator the resource was declared. */
   readonly level: number;
+}
+
+/** A client without a token, and a machine with a certificate. */
+export const ANONYMOUS: Principal = { name: '', grants: [] };
+
+/** The holder of a token that belongs to no user. */
+export function principalOfRole(name: string, role: keyof typeof TOKEN_PERMISSIONS): Principal {
+  return { name, grants: [{ permissions: TOKEN_PERMISSIONS[role], namespaces: null, level: 0 }] };
 }
 
 const OF_SYSTEM: ReadonlySet<Permission> = new Set(SYSTEM_PERMISSIONS);

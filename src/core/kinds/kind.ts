@@ -4,6 +4,7 @@
  * says of itself.
  */
 import type * as z from 'zod/mini';
+import type { Permission } from '../access/permissions.ts';
 import type { ClientRequest } from '../model/requests.ts';
 import type { SecretCipher } from '../model/secrets.ts';
 import type { ResourceView } from '../model/views.ts';
@@ -63,6 +64,8 @@ export interface ResourceKind<
   readonly singular: string;
   readonly plural: string;
   readonly short: readonly string[];
+  /** What a user needs to see such a resource, and to apply or delete it. */
+  readonly permissions: { readonly read: Permission; readonly write: Permission };
   /** One line for help texts and the API's document. */
   readonly summary: string;
   /** Of the whole manifest. */

@@ -72,8 +72,8 @@ const table = {
   },
   forbidden: {
     status: 403,
-    message: 'The role of this token does not allow the request',
-    hint: 'Use a token with the role admin: tendril token create --role admin.',
+    message: 'The request is not allowed',
+    hint: 'Ask an administrator for a role with this permission, or use another token.',
   },
   token_unknown: {
     status: 401,

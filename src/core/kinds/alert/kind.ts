@@ -19,6 +19,7 @@ export const alertKind: ResourceKind<AlertSpec, AlertView, StoredAlertSpec> = {
   singular: 'alert',
   plural: 'alerts',
   short: [],
+  permissions: { read: 'system.read', write: 'nodes.write' },
   summary: 'tells people when nodes are busy, full or silent',
   schema: alertSchema,
   viewSchema: alertViewSchema,

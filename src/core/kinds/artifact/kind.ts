@@ -12,6 +12,7 @@ export const artifactKind: ResourceKind<BlobReference, ArtifactView> = {
   singular: 'artifact',
   plural: 'artifacts',
   short: [],
+  permissions: { read: 'objects.read', write: 'objects.write' },
   summary: 'files and folders, such as programs and models, that services find on their nodes',
   schema: artifactSchema,
   viewSchema: artifactViewSchema,

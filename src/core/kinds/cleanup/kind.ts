@@ -11,6 +11,7 @@ export const cleanupKind: ResourceKind<CleanupSpec, CleanupView> = {
   singular: 'cleanuppolicy',
   plural: 'cleanuppolicies',
   short: ['cleanup'],
+  permissions: { read: 'system.read', write: 'system.write' },
   summary: 'how long operations, orphaned clusters, images and metrics are kept',
   schema: cleanupSchema,
   viewSchema: cleanupViewSchema,

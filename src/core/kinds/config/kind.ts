@@ -12,6 +12,7 @@ export const configKind: ResourceKind<ConfigSpec, ConfigView> = {
   singular: 'config',
   plural: 'configs',
   short: ['cfg'],
+  permissions: { read: 'configs.read', write: 'configs.write' },
   summary: 'named values and texts that services use as environment variables or files',
   schema: configSchema,
   viewSchema: configViewSchema,

@@ -11,6 +11,7 @@ export const queueKind: ResourceKind<QueueSpec, QueueView> = {
   singular: 'queue',
   plural: 'queues',
   short: [],
+  permissions: { read: 'tasks.read', write: 'tasks.write' },
   summary: 'queues in which tasks wait, each with an order of its own',
   schema: queueSchema,
   viewSchema: queueViewSchema,

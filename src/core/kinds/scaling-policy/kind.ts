@@ -17,6 +17,7 @@ export const scalingPolicyKind: ResourceKind<ScalingPolicySpec, ScalingPolicyVie
   singular: 'scalingpolicy',
   plural: 'scalingpolicies',
   short: ['scaling'],
+  permissions: { read: 'topologies.read', write: 'topologies.write' },
   summary: 'clusters that get more or fewer free nodes as their load demands',
   schema: scalingPolicySchema,
   viewSchema: scalingPolicyViewSchema,

@@ -20,6 +20,7 @@ export const secretKind: ResourceKind<SecretSpec, SecretView, SealedSecretSpec> 
   singular: 'secret',
   plural: 'secrets',
   short: [],
+  permissions: { read: 'secrets.read', write: 'secrets.write' },
   summary: 'passwords, keys and logins, which only the instances of services can read',
   schema: secretSchema,
   viewSchema: secretViewSchema,

@@ -15,6 +15,7 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
   singular: 'service',
   plural: 'services',
   short: ['svc'],
+  permissions: { read: 'services.read', write: 'services.write' },
   summary: 'a program that runs in one or more instances',
   schema: serviceSchema,
   viewSchema: serviceViewSchema,

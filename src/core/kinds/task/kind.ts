@@ -13,6 +13,7 @@ export const taskKind: ResourceKind<DeclaredTask, TaskView> = {
   singular: 'task',
   plural: 'tasks',
   short: [],
+  permissions: { read: 'tasks.read', write: 'tasks.write' },
   summary: 'programs that run to their end: on request, at certain times, or after others',
   schema: taskSchema,
   viewSchema: taskViewSchema,

@@ -11,6 +11,7 @@ export const topologyKind: ResourceKind<TopologySpec, TopologyView> = {
   singular: 'topology',
   plural: 'topologies',
   short: ['topo'],
+  permissions: { read: 'topologies.read', write: 'topologies.write' },
   summary: 'regions with clusters that are formed from free nodes',
   schema: topologySchema,
   viewSchema: topologyViewSchema,
