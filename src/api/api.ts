@@ -8,6 +8,7 @@
  *   handler     one file for each topic, in routes/
  *   onError     one format for all errors (errors.ts)
  */
+
 import { createServer, type IncomingMessage, type RequestListener } from 'node:http';
 import type { Duplex } from 'node:stream';
 import fastify, {
@@ -37,6 +38,7 @@ import type { Api, ApiComponents, ApiLimits, RouteContext } from './context.ts';
 import { errorBody, knownError, statusOf } from './errors.ts';
 import { hasUnreadBody, limitBody, parseJson, refuseUnread } from './request-body.ts';
 import { applyRoutes } from './routes/apply.ts';
+import { auditRoutes } from './routes/audit.ts';
 import { blobRoutes, PIECE_TYPE } from './routes/blobs.ts';
 import { childRoutes } from './routes/children.ts';
 import { clusterApiRoutes } from './routes/cluster-api.ts';
@@ -179,6 +181,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
   volumeRoutes(routes, context);
   watchRoutes(routes, context);
   decisionRoutes(routes, context);
+  auditRoutes(routes, context);
   operationRoutes(routes, context);
   if (context.replicas) {
     replicaRoutes(routes, context, context.replicas);

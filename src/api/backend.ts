@@ -2,11 +2,13 @@
  * The orchestrator as the API sees it, implemented by src/drivers/orchestrator-backend.ts. Reads
  * are answered from memory. Writes resolve when they are committed.
  */
+
 import type { Duplex, Readable } from 'node:stream';
 import type { Principal } from '../core/access/principal.ts';
 import type { Result } from '../core/base/result.ts';
 import type { PoolNode } from '../core/formation/pool.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
+import type { AuditFilter, AuditRecord, AuditVerdict, Sender } from '../core/model/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
 import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { ObjectView } from '../core/model/object.ts';
@@ -90,13 +92,18 @@ export interface Backend {
    * Deletes the data where no instance needs it. Rejects with a CodedError. `owner`: the service,
    * see `volumeOwner`.
    */
-  deleteVolume(owner: string, name: string): Promise<RequestOutcome>;
+  deleteVolume(owner: string, name: string, sender?: Sender): Promise<RequestOutcome>;
   /** Events after this sequence number that are still kept, oldest first. */
   events(afterSequence: number): readonly EventView[];
   /** Records of placements that are kept: the newest, or those after a number; oldest first. */
   decisions(limit: number, after?: number): readonly DecisionRecord[];
   decision(number: number): DecisionRecord | null;
   verifyDecisions(): ChainVerdict;
+  readonly audit: {
+    /** Oldest first. */
+    list(filter: AuditFilter): AuditRecord[];
+    verify(): AuditVerdict;
+  };
   /** Moves nothing. */
   planRebalance(request: RebalanceRequest): Promise<Result<RebalancePlan, RequestRefusal>>;
   /** Called after each change until the returned function is called. */
@@ -105,12 +112,12 @@ export interface Backend {
   answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null;
   /**
    * A request retried with the same key within memory is applied once and answered as before.
-   * `actor`: its sender, for events.
+   * `sender`: for events and the audit trail.
    */
   submit(
     request: ClientRequest,
     idempotencyKey?: string,
-    actor?: string,
+    sender?: Sender,
   ): Promise<Result<RequestOutcome, RequestRefusal>>;
   /** What an instance wrote, wherever below it runs. Rejects with a CodedError. */
   instanceLogs(id: string, options: LogQuery, node?: string): Promise<Readable>;

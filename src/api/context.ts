@@ -14,6 +14,7 @@ import type { Permission } from '../core/access/permissions.ts';
 import type { Principal } from '../core/access/principal.ts';
 import type { limits } from '../core/base/limits.ts';
 import type { BlobReference } from '../core/model/artifact.ts';
+import type { Sender } from '../core/model/audit.ts';
 import type { DebugOrder } from '../core/model/debug.ts';
 import type { ErrorCode } from '../core/model/errors.ts';
 import type { Formation, FormationProblem, FoundRequest } from '../core/model/formation.ts';
@@ -31,10 +32,10 @@ import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
 import type { UpgradeOrder, UpgradeReport } from '../core/model/upgrade.ts';
 import { validate } from '../core/model/validation.ts';
 import type { Clock } from '../ports/clock.ts';
-import { actorOf } from './actor.ts';
 import type { Backend } from './backend.ts';
 import { invalid, refusalError } from './errors.ts';
 import { idempotencyKeySchema } from './schemas.ts';
+import { senderOf } from './sender.ts';
 import type { OpenStreams } from './streams.ts';
 
 declare module 'fastify' {
@@ -113,8 +114,8 @@ export interface BlobService {
 
 /** Upgrades (src/server/upgrade-service.ts). All methods fail with a CodedError. */
 export interface UpgradeRouter {
-  /** To a node or a replica of this orchestrator. `actor`: the sender, for events. */
-  send(node: string, order: UpgradeOrder, actor: string | undefined): Promise<UpgradeReport>;
+  /** To a node or a replica of this orchestrator. */
+  send(node: string, order: UpgradeOrder, sender: Sender | undefined): Promise<UpgradeReport>;
   /** On this replica. */
   carryOut(order: UpgradeOrder): Promise<UpgradeReport>;
   expectRestart(child: string): void;
@@ -154,12 +155,19 @@ export interface ApiComponents {
   readonly blobs?: BlobService | undefined;
   /** undefined: there are no routes for upgrades. */
   readonly upgrades?: UpgradeRouter | undefined;
+  /** The name of this orchestrator, and the address of a client, for the audit trail. */
+  readonly name?: () => string;
+  readonly addressOf?: (request: IncomingMessage) => string;
   /** URLs of all replicas. Users receive them with each answer, to try another when one fails. */
   readonly replicaUrls?: (() => readonly string[]) | undefined;
   /** The answer of an instance to Prometheus. Rejects with a CodedError. */
   readonly readInstanceMetrics?: (id: string, signal: AbortSignal) => Promise<IncomingMessage>;
   /** Takes over the socket of the request for a debug session. Rejects with a CodedError. */
-  readonly serveDebug?: (request: IncomingMessage, order: DebugOrder) => Promise<void>;
+  readonly serveDebug?: (
+    request: IncomingMessage,
+    order: DebugOrder,
+    sender: Sender | undefined,
+  ) => Promise<void>;
   /** Handles the requests of the parent before `handler`, as the TLS port does with others. */
   readonly gate?: RequestListener;
   /** The parent wants to connect services. */
@@ -187,7 +195,8 @@ export async function submit(
   request: FastifyRequest,
   write: ClientRequest,
 ): Promise<RequestOutcome> {
-  const outcome = await context.backend.submit(write, idempotencyKey(request), actorOf(request));
+  const sender = senderOf(context, request);
+  const outcome = await context.backend.submit(write, idempotencyKey(request), sender);
   if (!outcome.ok) throw refusalError(outcome.error);
   return { effect: outcome.value.effect, name: outcome.value.name };
 }

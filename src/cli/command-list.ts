@@ -143,6 +143,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/decisions.ts'),
   },
   {
+    name: 'audit',
+    group: 'Inspect:',
+    summary: 'show who changed what, and verify it',
+    load: () => import('./commands/audit.ts'),
+  },
+  {
     name: 'history',
     group: 'Inspect:',
     summary: 'list the last versions of a service',

@@ -1,4 +1,5 @@
 /** Answers the reads and writes of the API from a running orchestrator. */
+
 import type { Duplex, Readable } from 'node:stream';
 import { type Principal, principalOfRole } from '../core/access/principal.ts';
 import { must } from '../core/base/assert.ts';
@@ -7,6 +8,7 @@ import type { PoolNode } from '../core/formation/pool.ts';
 import type { Impact } from '../core/kinds/impact.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
 import { kindNamed } from '../core/kinds/registry.ts';
+import type { AuditFilter, Sender } from '../core/model/audit.ts';
 import { isConnected } from '../core/model/child-state.ts';
 import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
 import { CodedError } from '../core/model/errors.ts';
@@ -284,8 +286,8 @@ export class OrchestratorBackend {
     return volumeViews(this.#state);
   }
 
-  deleteVolume(owner: string, name: string): Promise<RequestOutcome> {
-    return deleteVolume(this.#components, owner, name, (child) => {
+  deleteVolume(owner: string, name: string, sender?: Sender): Promise<RequestOutcome> {
+    return deleteVolume(this.#components, { owner, name, sender }, (child) => {
       const view = this.child(child);
       return view !== null && isConnected(view);
     });
@@ -306,6 +308,11 @@ export class OrchestratorBackend {
   verifyDecisions(): ChainVerdict {
     return this.#state.decisions.verify(this.#state.firstEpoch);
   }
+
+  readonly audit = {
+    list: (filter: AuditFilter) => this.#state.audit.list(filter),
+    verify: () => this.#state.audit.verify(this.#state.firstEpoch),
+  };
 
   async planRebalance(request: RebalanceRequest): Promise<Result<RebalancePlan, RequestRefusal>> {
     const { clock, driver, policyModule = null } = this.#components;
@@ -328,11 +335,11 @@ export class OrchestratorBackend {
   async submit(
     request: ClientRequest,
     idempotencyKey?: string,
-    actor?: string,
+    sender?: Sender,
   ): Promise<Result<RequestOutcome, RequestRefusal>> {
     const answer = this.answerEarly(request) ?? (await this.#checker.refuseContents(request));
     const { driver } = this.#components;
-    return answer ?? driver.submit(this.#withoutMove(request), idempotencyKey, actor);
+    return answer ?? driver.submit(this.#withoutMove(request), idempotencyKey, sender);
   }
 
   /**

@@ -2,10 +2,12 @@
  * Runs the core of an orchestrator. It gives the core one input at a time, and carries out the
  * returned effects through the ports. Each step is synchronous, so simulations run the same code.
  */
+
 import { InputQueue } from '../async/input-queue.ts';
 import { PendingReplies } from '../async/pending-replies.ts';
 import { unreachable } from '../core/base/assert.ts';
 import type { Result } from '../core/base/result.ts';
+import type { Sender } from '../core/model/audit.ts';
 import type { Leadership } from '../core/model/leadership.ts';
 import type { DownMessage } from '../core/model/messages.ts';
 import type { PeerReport } from '../core/model/peer-report.ts';
@@ -172,12 +174,12 @@ export class OrchestratorDriver {
   submit(
     request: ClientRequest,
     idempotencyKey?: string,
-    actor?: string,
+    sender?: Sender,
   ): Promise<Result<RequestOutcome, RequestRefusal>> {
     if (this.#isClosed) return Promise.resolve(SHUTTING_DOWN);
     const ticket = this.#nextTicket++;
     const answer = this.#answers.wait(ticket);
-    this.#take({ type: 'requestReceived', ticket, request, idempotencyKey, actor });
+    this.#take({ type: 'requestReceived', ticket, request, idempotencyKey, sender });
     return answer;
   }
 

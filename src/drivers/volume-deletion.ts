@@ -3,6 +3,7 @@
  * record. After a failure the mark stays, so no instance starts with a part of the data, and the
  * same request finishes the deletion.
  */
+import type { Sender } from '../core/model/audit.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
 import { ownerInCluster } from '../core/model/volume.ts';
@@ -21,8 +22,7 @@ export interface VolumeDeletionComponents {
  */
 export async function deleteVolume(
   { deleteVolumeAt, driver }: VolumeDeletionComponents,
-  owner: string,
-  name: string,
+  { name, owner, sender }: { owner: string; name: string; sender: Sender | undefined },
   isReachable: (child: string) => boolean,
 ): Promise<RequestOutcome> {
   const { state } = driver.core;
@@ -38,14 +38,18 @@ export async function deleteVolume(
     const isCluster = state.children.get(child)?.record.kind === 'cluster';
     // A mark cannot be taken back, so none is set if the next step has to fail.
     if (!isReachable(child)) throw new CodedError('unavailable', `${child} is not connected`);
-    await submit(driver, { type: 'beginVolumeDeletion', owner, name, child });
+    await submit(driver, { type: 'beginVolumeDeletion', owner, name, child }, sender);
     await deleteVolumeAt(child, isCluster ? ownerInCluster(owner) : owner, name);
     await submit(driver, { type: 'deleteVolume', owner, name, child });
   }
   return { effect: 'deleted', name: `${owner}/${name}` };
 }
 
-async function submit(driver: OrchestratorDriver, request: ClientRequest): Promise<void> {
-  const answer = await driver.submit(request);
+async function submit(
+  driver: OrchestratorDriver,
+  request: ClientRequest,
+  sender?: Sender,
+): Promise<void> {
+  const answer = await driver.submit(request, undefined, sender);
   if (!answer.ok) throw new CodedError(answer.error.code, answer.error.what);
 }

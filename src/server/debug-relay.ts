@@ -1,13 +1,15 @@
 /**
- * The orchestrator's side of debug sessions (ADR 0033). It chooses the instance, records an event,
+ * The orchestrator's side of debug sessions (ADR 0033). It chooses the instance, records it,
  * and passes the frames on over the tunnel to the child.
  */
+
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocketServer } from 'ws';
 import { join } from '../adapters/streams/join.ts';
 import type { StreamRequest } from '../adapters/streams/tunnel.ts';
-import { DEBUG_HEADER, type DebugOrder, describeAction } from '../core/model/debug.ts';
+import type { Sender } from '../core/model/audit.ts';
+import { auditedAs, DEBUG_HEADER, type DebugOrder, describeAction } from '../core/model/debug.ts';
 import { CodedError } from '../core/model/errors.ts';
 import {
   type DebugTarget,
@@ -32,7 +34,7 @@ import type { Relay } from './relay.ts';
 export interface DebugRelayComponents {
   readonly clock: Clock;
   readonly core: Pick<Orchestrator, 'viewContext'>;
-  readonly driver: Pick<OrchestratorDriver, 'recordEvent'>;
+  readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'submit'>;
   readonly relay: Pick<Relay, 'openStream'>;
 }
 
@@ -50,13 +52,13 @@ export class DebugRelay {
   }
 
   /** Upgrades the request, or throws a `CodedError`. `order.instance`: as the user wrote it. */
-  serveUser(request: IncomingMessage, order: DebugOrder): void {
+  serveUser(request: IncomingMessage, order: DebugOrder, sender: Sender | undefined): void {
     const target = targetOfUser(this.#context(), order.instance);
     this.#webSockets.handleUpgrade(request, request.socket, Buffer.alloc(0), (webSocket) => {
       let stream: Duplex | undefined;
       const user = new DebugSocket(webSocket, () => stream && sendHeartbeat(stream));
       void user.send(controlFrame({ type: 'chosen', instance: target.instance }));
-      this.#open(target, order)
+      this.#open(target, order, sender)
         .then((opened) => {
           stream = opened;
           if (user.isOpen) webSocket.once('close', () => reset(opened));
@@ -84,14 +86,14 @@ export class DebugRelay {
     }
   }
 
-  async #open(target: DebugTarget, order: DebugOrder): Promise<Duplex> {
+  async #open(target: DebugTarget, order: DebugOrder, sender?: Sender): Promise<Duplex> {
     const { child, instance } = target;
-    this.#record({ ...order, instance });
+    this.#record({ ...order, instance }, sender ?? { name: order.actor });
     const headers = { [DEBUG_HEADER]: formatOrder({ ...order, instance }) };
     return (await this.#components.relay.openStream(child, headers)).stream;
   }
 
-  #record({ action, actor, instance }: DebugOrder): void {
+  #record({ action, actor, instance }: DebugOrder, sender: Sender): void {
     const { clock, driver } = this.#components;
     const subject = `instance/${instance}`;
     const message = `${describeAction(action)}, by ${actor}`;
@@ -103,6 +105,8 @@ export class DebugRelay {
       this.#forwards.set(subject + message, nowMs);
     }
     driver.recordEvent({ level: 'info', subject, message });
+    // The session does not wait for the log: operators need it most while the log has no quorum.
+    void driver.submit({ type: 'recordAction', subject, ...auditedAs(action) }, undefined, sender);
   }
 
   #context() {

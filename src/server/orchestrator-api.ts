@@ -2,7 +2,9 @@
  * Answers the HTTP requests of users, children and other replicas. They arrive at the TLS port, or
  * over connections that this replica has dialled to its parent.
  */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { clientAddressOf } from '../adapters/tls/client-address.ts';
 import { certificateFingerprint } from '../adapters/tls/fingerprint.ts';
 import { LeaderForwarding } from '../adapters/tls/leader-forwarding.ts';
 import { isCertified } from '../adapters/tls/secure-server.ts';
@@ -81,6 +83,8 @@ export class OrchestratorApi implements Subsystem {
           void this.#debugRelay().then((relay) => relay.serveParent(request));
         }),
       serveDebug: async (...session) => (await this.#debugRelay()).serveUser(...session),
+      name: () => core.state.name,
+      addressOf: clientAddressOf,
       replicaUrls: () => core.orchestrators(),
       readInstanceMetrics: (id, signal) => readInstanceMetrics(this.#components, id, signal),
       gate: (request, response) => this.handle(request, response),

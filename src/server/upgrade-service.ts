@@ -1,8 +1,10 @@
 /** Passes the orders of an upgrade to the nodes and the replicas of an orchestrator (ADR 0035). */
+
 import { asCoded, call, readAnswer } from '../adapters/tls/call.ts';
 import { callChild } from '../api/child-api.ts';
 import type { UpgradeRouter } from '../api/context.ts';
 import type { BlobReference } from '../core/model/artifact.ts';
+import type { Sender } from '../core/model/audit.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { versionOf } from '../core/model/features.ts';
@@ -27,7 +29,7 @@ const ANSWER_TIMEOUT_MS = 20_000;
 export interface UpgradeServiceComponents extends ChildDialer {
   readonly clock: Clock;
   readonly core: Pick<Orchestrator, 'state' | 'viaOf'>;
-  readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'restartExpected'>;
+  readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'restartExpected' | 'submit'>;
   readonly artifacts: Pick<ArtifactService, 'read'>;
 }
 
@@ -42,14 +44,26 @@ export class UpgradeService implements UpgradeRouter {
     this.#init = init;
   }
 
-  async send(node: string, order: UpgradeOrder, actor: string | undefined): Promise<UpgradeReport> {
+  async send(
+    node: string,
+    order: UpgradeOrder,
+    sender: Sender | undefined,
+  ): Promise<UpgradeReport> {
+    const { driver } = this.#components;
+    const { package: file, step, version } = order;
+    // Before the order, because the node may be this process.
+    if (step === 'restart') {
+      const record = { action: 'upgrade', subject: `node/${node}` };
+      const details = { version, sha256: file.sha256 };
+      await driver.submit({ type: 'recordAction', ...record, details }, undefined, sender);
+    }
     const answer = await this.#deliver(node, order);
     const report = validate(tolerant(upgradeReportSchema), answer);
     if (!report.ok)
       throw new CodedError('unreachable', `this version does not understand the answer of ${node}`);
     const event = upgradeEventOf(node, order, report.value);
     if (event !== null)
-      this.#components.driver.recordEvent({ ...event, message: withActor(event.message, actor) });
+      driver.recordEvent({ ...event, message: withActor(event.message, sender?.name) });
     return report.value;
   }
 

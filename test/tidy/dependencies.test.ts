@@ -42,11 +42,13 @@ const rules: Readonly<Record<string, Rule>> = {
   'core/artifacts': core('base', 'model'),
   'core/upgrade': core('base', 'model'),
   'core/access': core('base', 'model'),
+  'core/audit': core('base', 'kinds', 'model', 'orchestrator'),
   'core/migration': core('base', 'model'),
   'core/connections': core('base', 'model'),
   'core/kinds': core('access', 'base', 'formation', 'model', 'orchestrator', 'tasks'),
   'core/orchestrator': core(
     'artifacts',
+    'audit',
     'base',
     'model',
     'capacity',

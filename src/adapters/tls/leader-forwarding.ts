@@ -6,12 +6,14 @@
  * The connection to the leader shows the certificate of this replica, and any stranger can send a
  * request over it. So each request on it has to arrive with `FORWARDED_HEADER`.
  */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Agent, request as httpsRequest } from 'node:https';
 import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { FORWARDED_HEADER, LEADER_HEADER } from '../../core/model/leadership.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
 import { completeUpgrade, upgradeHeaders } from '../../formats/web-socket-proxy.ts';
+import { CLIENT_HEADER, clientAddressOf } from './client-address.ts';
 import { type ChildIdentity, dialReplicaOptions } from './dial.ts';
 
 /**
@@ -77,6 +79,7 @@ export class LeaderForwarding {
           ...passedOn(request.headers),
           ...framingOf(request),
           ...upgradeHeaders(request),
+          [CLIENT_HEADER]: clientAddressOf(request),
           [FORWARDED_HEADER]: [...hops, this.#self].join(','),
         },
         timeout: ANSWER_TIMEOUT_MS,

@@ -7,11 +7,11 @@ import { KINDS, kindNamed } from '../../core/kinds/registry.ts';
 import { inApplyOrder } from '../../core/kinds/service/apply-order.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { topologyKind } from '../../core/kinds/topology/kind.ts';
+import type { Sender } from '../../core/model/audit.ts';
 import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
 import type { ServiceSpec } from '../../core/model/service.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
 import { checkPermission } from '../access.ts';
-import { actorOf } from '../actor.ts';
 import { type Api, idempotencyKey, type RouteContext } from '../context.ts';
 import { errorBody, refusalError } from '../errors.ts';
 import {
@@ -20,6 +20,7 @@ import {
   applyBodySchema,
   applyQuerySchema,
 } from '../schemas.ts';
+import { senderOf } from '../sender.ts';
 
 export function applyRoutes(api: Api, context: RouteContext): void {
   api.post(
@@ -45,14 +46,15 @@ export function applyRoutes(api: Api, context: RouteContext): void {
       if (request.query.dryRun)
         return { items: resources.map((resource) => difference(context, resource)) };
       const key = idempotencyKey(request);
+      const sender = senderOf(context, request);
       const items = new Map<Resource, ApplyResult>();
       for (const group of inOrder(resources)) {
         const [first] = group;
         const ownKey = key && first && `${key}/${resources.indexOf(first)}`;
         const results =
           group.length > 1
-            ? await applyTopologies(context, group, ownKey)
-            : [await apply(context, must(first, 'a resource'), ownKey, actorOf(request))];
+            ? await applyTopologies(context, group, ownKey, sender)
+            : [await apply(context, must(first, 'a resource'), ownKey, sender)];
         for (const [index, result] of results.entries())
           items.set(must(group[index], 'a resource'), result);
       }
@@ -117,14 +119,14 @@ async function apply(
   context: RouteContext,
   resource: Resource,
   key: string | undefined,
-  actor: string | undefined,
+  sender: Sender | undefined,
 ): Promise<ApplyResult> {
   const kind = ofResource(resource);
   const { metadata, spec } = resource;
   const result = { kind: kind.kind, name: metadata.name };
   const declaration = context.backend.seal(kind, { ...metadata, spec });
   const warning = context.backend.warningFor(kind, declaration) ?? undefined;
-  const outcome = await context.backend.submit(kind.applyRequest(declaration), key, actor);
+  const outcome = await context.backend.submit(kind.applyRequest(declaration), key, sender);
   if (!outcome.ok)
     return { ...result, effect: 'refused', error: errorBody(refusalError(outcome.error)).error };
   const { effect } = outcome.value;
@@ -135,9 +137,10 @@ async function applyTopologies(
   { backend }: RouteContext,
   resources: readonly Resource[],
   key: string | undefined,
+  sender: Sender | undefined,
 ): Promise<readonly ApplyResult[]> {
   const items = resources.map(({ metadata, spec }) => ({ ...metadata, spec }));
-  const outcome = await backend.submit({ type: 'applyTopologies', items }, key);
+  const outcome = await backend.submit({ type: 'applyTopologies', items }, key, sender);
   return resources.map(({ kind, metadata: { name } }, index) => {
     if (!outcome.ok)
       return {

@@ -1,4 +1,5 @@
 /** Nodes and clusters have the same routes, because a parent treats a cluster like a node. */
+
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { CodedError } from '../../core/model/errors.ts';
 import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/node-use.ts';
@@ -19,6 +20,7 @@ import {
   nodesQuerySchema,
   outcomeSchema,
 } from '../schemas.ts';
+import { senderHeader } from '../sender.ts';
 
 type Kind = 'node' | 'cluster';
 
@@ -267,6 +269,7 @@ async function forward(
       headers: {
         ...(typeof key === 'string' && { 'idempotency-key': key }),
         ...actorHeader(request),
+        ...senderHeader(context, request),
       },
       signal: callSignal(reply, context.clock).signal,
     },

@@ -1,4 +1,5 @@
 /** Forwards requests and streams to the API of a cluster. */
+
 import type { Readable } from 'node:stream';
 import { CodedError } from '../../core/model/errors.ts';
 import {
@@ -11,6 +12,7 @@ import { ROLE_HEADER, roleOf } from '../access.ts';
 import { actorHeader } from '../actor.ts';
 import { callChild } from '../child-api.ts';
 import { type Api, callSignal, type RouteContext } from '../context.ts';
+import { senderHeader } from '../sender.ts';
 import { sendStream } from '../streams.ts';
 import { superviseWebSocket } from '../web-sockets.ts';
 
@@ -76,6 +78,7 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           headers: {
             ...pickHeaders(request.headers, FORWARDED_REQUEST_HEADERS),
             ...actorHeader(request),
+            ...senderHeader(context, request),
             ...upgradeHeaders(request.raw),
             [ROLE_HEADER]: role,
           },

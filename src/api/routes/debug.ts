@@ -1,4 +1,5 @@
 /** `exec`, `cp` and `port-forward`. Each route upgrades to a WebSocket (docs/debugging.md). */
+
 import type { FastifyReply } from 'fastify';
 import * as z from 'zod/mini';
 import {
@@ -13,6 +14,7 @@ import { actorOf } from '../actor.ts';
 import type { Api, RouteContext } from '../context.ts';
 import { invalid } from '../errors.ts';
 import { flag, integerText } from '../schemas.ts';
+import { senderOf } from '../sender.ts';
 import { superviseWebSocket } from '../web-sockets.ts';
 
 const params = z.strictObject({
@@ -56,7 +58,8 @@ export function debugRoutes(api: Api, context: RouteContext): void {
     if (!isUpgrade(request.raw) || !context.serveDebug)
       throw invalid('Upgrade', 'expected a request for a WebSocket');
     superviseWebSocket(context, reply);
-    await context.serveDebug(request.raw, { instance, action, actor: actorOf(request) ?? '' });
+    const order = { instance, action, actor: actorOf(request) ?? '' };
+    await context.serveDebug(request.raw, order, senderOf(context, request));
     reply.hijack();
   };
 

@@ -4,12 +4,13 @@ import {
   rebalancePlanSchema,
   rebalanceRequestSchema,
 } from '../../core/model/rebalance.ts';
-import { actorOf } from '../actor.ts';
 import type { Api, RouteContext } from '../context.ts';
 import { refusalError } from '../errors.ts';
 import { applyQuerySchema } from '../schemas.ts';
+import { senderOf } from '../sender.ts';
 
-export function rebalanceRoute(api: Api, { backend }: RouteContext): void {
+export function rebalanceRoute(api: Api, context: RouteContext): void {
+  const { backend } = context;
   api.post(
     '/v1/rebalance',
     {
@@ -31,7 +32,7 @@ export function rebalanceRoute(api: Api, { backend }: RouteContext): void {
       const migrate = async (move: RebalanceMove) => {
         const { instance, kind, to } = move;
         const migration = { type: 'migrateInstance', instance, [kind]: to } as const;
-        const outcome = await backend.submit(migration, undefined, actorOf(request));
+        const outcome = await backend.submit(migration, undefined, senderOf(context, request));
         if (outcome.ok) return [move];
         // The instance or its target was removed while the plan was made.
         if (outcome.error.code === 'not_found') return [];

@@ -3,14 +3,15 @@ import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ReplicaPeer } from '../../core/model/replicas.ts';
 import { upgradeOrderSchema, upgradeReportSchema } from '../../core/model/upgrade.ts';
-import { actorOf } from '../actor.ts';
 import type { Api, ReplicaGroup, RouteContext, UpgradeRouter } from '../context.ts';
 import { authenticatedPeer } from '../membership.ts';
 import { emptySchema, nameParamsSchema } from '../schemas.ts';
+import { senderOf } from '../sender.ts';
 
 const tags = ['upgrades'];
 
-export function upgradeRoutes(api: Api, { replicas }: RouteContext, router: UpgradeRouter): void {
+export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRouter): void {
+  const { replicas } = context;
   const exchange = { tags, body: upgradeOrderSchema, response: { 200: upgradeReportSchema } };
 
   api.post(
@@ -25,7 +26,7 @@ export function upgradeRoutes(api: Api, { replicas }: RouteContext, router: Upgr
       },
       config: { permission: 'system.write', errors: ['not_found', 'conflict', 'unreachable'] },
     },
-    (request) => router.send(request.params.name, request.body, actorOf(request)),
+    (request) => router.send(request.params.name, request.body, senderOf(context, request)),
   );
 
   api.put(

@@ -1,10 +1,13 @@
 /** Volumes: folders that nodes keep for services. */
+
 import type { Api, RouteContext } from '../context.ts';
 import { outcomeSchema, volumeListSchema, volumeParamsSchema } from '../schemas.ts';
+import { senderOf } from '../sender.ts';
 
 const tags = ['volumes'];
 
-export function volumeRoutes(api: Api, { backend }: RouteContext): void {
+export function volumeRoutes(api: Api, context: RouteContext): void {
+  const { backend } = context;
   api.get(
     '/v1/volumes',
     {
@@ -31,9 +34,9 @@ export function volumeRoutes(api: Api, { backend }: RouteContext): void {
       },
       config: { permission: 'services.write', errors: ['not_found', 'conflict', 'unreachable'] },
     },
-    ({ params: { name } }) => {
-      const [owner = '', volume = ''] = name.split('/');
-      return backend.deleteVolume(owner, volume);
+    (request) => {
+      const [owner = '', volume = ''] = request.params.name.split('/');
+      return backend.deleteVolume(owner, volume, senderOf(context, request));
     },
   );
 }

@@ -166,6 +166,7 @@ export class MemoryBackend implements Backend {
       : this.records.filter(({ number }) => number > after).slice(0, limit);
   decision = (wanted: number) => this.records.find(({ number }) => number === wanted) ?? null;
   verifyDecisions = () => this.verdict;
+  audit = { list: () => [], verify: () => this.#core.state.audit.verify('') };
   rebalancePlan: RebalancePlan = { moves: [], skipped: [], end: 'balanced' };
   planRebalance = async () => ok(this.rebalancePlan);
 
@@ -359,6 +360,7 @@ export class MemoryBackend implements Backend {
       case 'deleteObjects':
       case 'applyTopologies':
       case 'submitRuns':
+      case 'recordAction':
       case 'beginVolumeDeletion':
       case 'deleteVolume':
       case 'cancelRun': {

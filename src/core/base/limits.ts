@@ -17,6 +17,7 @@ import { gossipLimits } from './gossip-limits.ts';
 import { logLimits } from './log-limits.ts';
 import { migrationLimits } from './migration-limits.ts';
 import { placementLimits } from './placement-limits.ts';
+import { quotaLimits } from './quota-limits.ts';
 import { readingLimits } from './reading-limits.ts';
 import { taskLimits } from './task-limits.ts';
 import { upgradeLimits } from './upgrade-limits.ts';
@@ -389,6 +390,7 @@ export const limits = {
   ...debugLimits,
   ...readingLimits,
   ...migrationLimits,
+  ...quotaLimits,
   /** Mistakes that an error lists. Protects the reader, and the size of the response. */
   errorDetails: 50,
 } as const;

@@ -2,8 +2,10 @@
  * Debug sessions: `exec`, `cp` and `port-forward` (ADR 0033). A client opens a WebSocket at the
  * API, and each level opens a stream to the next one. docs/debugging.md describes the messages.
  */
+
 import * as z from 'zod/mini';
 import { limits } from '../base/limits.ts';
+import type { RecordedAction } from './audit.ts';
 
 /** The only paths at which a user may upgrade a connection. */
 export const DEBUG_PATH = /^\/v1\/(?:clusters\/[^/]+\/api\/)*debug\//;
@@ -65,7 +67,7 @@ export function describeAction(action: DebugAction): string {
   const shown = (given: string) => given.replace(/\p{C}/gu, '?').slice(0, limits.reasonLength);
   switch (action.type) {
     case 'exec':
-      return `exec ${shown(action.command[0]?.split(/\s/, 1)[0] ?? '')}`;
+      return `exec ${shown(programOf(action.command))}`;
     case 'download':
       return `cp from ${shown(action.path)}`;
     case 'upload':
@@ -73,4 +75,21 @@ export function describeAction(action: DebugAction): string {
     case 'forward':
       return `port-forward to ${action.port ? `port ${shown(action.port)}` : 'the first port'}`;
   }
+}
+
+export function auditedAs(action: DebugAction): Omit<RecordedAction, 'subject'> {
+  switch (action.type) {
+    case 'exec':
+      return { action: 'exec', details: { program: programOf(action.command) } };
+    case 'download':
+      return { action: 'cp', details: { from: action.path } };
+    case 'upload':
+      return { action: 'cp', details: { to: action.path } };
+    case 'forward':
+      return { action: 'port-forward', details: action.port ? { port: action.port } : {} };
+  }
+}
+
+function programOf(command: readonly string[]): string {
+  return command[0]?.split(/\s/, 1)[0] ?? '';
 }

@@ -169,6 +169,8 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
     case 'restartService':
     case 'promoteService':
       return ['releases'];
+    case 'recordAction':
+      return ['access'];
     case 'wakeService':
       return ['users'];
     case 'submitRuns': {

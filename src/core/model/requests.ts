@@ -1,4 +1,5 @@
 /** The requests that change the state of an orchestrator, in the form of its state machine. */
+import type { RecordedAction } from './audit.ts';
 import type { ErrorCode, ErrorDetail } from './errors.ts';
 import type { LabelChanges } from './labels.ts';
 import type { ChildKind } from './membership.ts';
@@ -164,6 +165,8 @@ export type ClientRequest =
   /** Sets objects, all or none of them. */
   | { readonly type: 'setObjects'; readonly objects: readonly ObjectValue[] }
   | { readonly type: 'deleteObjects'; readonly pattern: string }
+  /** Only adds a record to the audit trail, for an action outside the log such as `exec`. */
+  | ({ readonly type: 'recordAction' } & RecordedAction)
   /** Sets the desired role of the replica on this node. */
   | { readonly type: 'setReplicaRole'; readonly name: string; readonly role: ReplicaRole }
   /** What a replica announces of itself. */

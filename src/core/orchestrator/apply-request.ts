@@ -1,4 +1,5 @@
 /** Applies the request of a client, by the handler for its type. */
+import { ok } from '../base/result.ts';
 import { RULES } from '../kinds/rules.ts';
 import { applyTopologies, dissolveTopology } from '../kinds/topology/rules.ts';
 import type { ClientRequest } from '../model/requests.ts';
@@ -71,6 +72,7 @@ const HANDLERS: { readonly [T in ClientRequest['type']]: RequestHandler<T> } = {
   registerReplica,
   setReplicaRole,
   moveReplica,
+  recordAction: (_state, { subject }) => ok({ effect: 'created', name: subject }),
 };
 
 export function applyRequest(

@@ -4,6 +4,7 @@
  * holds is skipped.
  */
 
+import { applyAudited } from '../audit/apply-audited.ts';
 import { must, unreachable } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import type { SentAssignment } from '../model/messages.ts';
@@ -66,7 +67,9 @@ function applyCommand(
       return;
     case 'request':
       changes.answer = answerOnce(state, command.idempotencyKey, () => {
-        const answer = applyRequest(state, command.request, atMs, changes);
+        const { audit, request } = command;
+        const run = () => applyRequest(state, request, atMs, changes);
+        const answer = audit ? applyAudited(state, request, audit, atMs, run) : run();
         if (answer.ok && answer.value.effect !== 'unchanged')
           noteRequest(state, command.request, command.idempotencyKey);
         return answer;

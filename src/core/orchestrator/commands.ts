@@ -2,6 +2,7 @@
  * The entries of the log: requests of clients, decisions of the leader, and the desired state of
  * the parent. Each entry contains the time of its proposal, because `apply` reads no clock.
  */
+import type { AuditFacts } from '../audit/apply-audited.ts';
 import { must } from '../base/assert.ts';
 import type { CandidateFacts, ChainLink, DecidedBy, PlacementFacts } from '../model/decisions.ts';
 import type { Formation } from '../model/formation.ts';
@@ -126,6 +127,8 @@ export type Command =
       readonly idempotencyKey?: string | undefined;
       /** Its sender, for events. Older replicas ignore it. */
       readonly actor?: string | undefined;
+      /** Only if every replica has the feature `access`, and so keeps the audit trail. */
+      readonly audit?: AuditFacts | undefined;
       /** Whether every replica has the feature `releases`, and so can store versions. */
       readonly hasVersions?: boolean | undefined;
     }

@@ -1,5 +1,7 @@
 /** What an orchestrator takes in, what it returns, and its settings. */
+
 import type { Random } from '../base/prng.ts';
+import type { Sender } from '../model/audit.ts';
 import type { Formation } from '../model/formation.ts';
 import type { Leadership } from '../model/leadership.ts';
 import type { DesiredMessage, DownMessage, UpMessage } from '../model/messages.ts';
@@ -13,7 +15,7 @@ import type { TaskReport } from '../model/task-messages.ts';
 import type { EventView } from '../model/views.ts';
 import type { Verdict } from '../swim/contract.ts';
 import type { NewEvent, RequestAnswer } from './changes.ts';
-import type { Hash } from './decision-chain.ts';
+import type { Hash } from './hash-chain.ts';
 import type { NextStart } from './task-schedules.ts';
 
 export type OrchestratorInput =
@@ -32,7 +34,7 @@ export type OrchestratorInput =
       readonly ticket: number;
       readonly request: ClientRequest;
       readonly idempotencyKey?: string | undefined;
-      readonly actor?: string | undefined;
+      readonly sender?: Sender | undefined;
     }
   | { readonly type: 'childMessageReceived'; readonly child: string; readonly message: UpMessage }
   | { readonly type: 'childLinkClosed'; readonly child: string }

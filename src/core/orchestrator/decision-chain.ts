@@ -1,8 +1,6 @@
 /**
  * The chain of decision records. `apply` adds the records, so they are part of the replicated state
- * and equal on every replica. The hash of a record covers its content and the hash of the record
- * before (Haber and Stornetta, How to time-stamp a digital document, section 5.1). To change one
- * record, all later ones would have to be changed too, and others know the newest one.
+ * and equal on every replica. hash-chain.ts links them.
  *
  * Invariants (`verifyChain` checks them, in simulation after every entry):
  *  D1. The numbers have no gap. Number 1 follows the hash of the epoch.
@@ -13,7 +11,6 @@
  */
 
 import { limits } from '../base/limits.ts';
-import { RingBuffer } from '../base/ring-buffer.ts';
 import type {
   ChainLink,
   ChainVerdict,
@@ -21,87 +18,61 @@ import type {
   ModuleFacts,
   PlacementFacts,
 } from '../model/decisions.ts';
-
-/** Returns the sha256 of a text in hex. It is an argument, because the core has no cryptography. */
-export type Hash = (text: string) => string;
+import {
+  type ChainEnds,
+  findChainProblem,
+  type Hash,
+  HashChain,
+  type SealedRecord,
+} from './hash-chain.ts';
 
 /** The chain as it is stored in a snapshot. */
-export interface StoredChain {
-  /** The link that the oldest stored record follows. */
-  readonly anchor: ChainLink;
-  readonly tip: ChainLink;
+export interface StoredChain extends ChainEnds {
   readonly records: readonly DecisionRecord[];
-  /** The number of a record that a later round has seen with another hash (D4). */
-  readonly disputed: number | null;
 }
 
 type Content = Omit<DecisionRecord, 'number' | 'before' | 'hash'>;
 
-/**
- * A record is kept as text. As objects, thousands of records would be most of the garbage
- * collector's work.
- */
-interface SealedRecord {
-  /** The canonical text of the record. */
-  readonly text: string;
-  readonly hash: string;
-}
-
 export class DecisionChain {
   readonly #hash: Hash;
-  #anchor: ChainLink = { number: 0, hash: '' };
-  #tip: ChainLink = { number: 0, hash: '' };
-  #records = new RingBuffer<SealedRecord>(limits.decisionRecords);
-  #disputed: number | null = null;
+  readonly #chain: HashChain;
 
   constructor(hash: Hash) {
     this.#hash = hash;
+    this.#chain = new HashChain(hash);
   }
 
   get tip(): ChainLink {
-    return this.#tip;
+    return this.#chain.tip;
   }
 
   /** D1. */
   begin(epoch: string): void {
-    this.#anchor = this.#tip = { number: 0, hash: this.#hash(epoch) };
+    this.#chain.begin(epoch);
   }
 
   append(content: Content): void {
-    const number = this.#tip.number + 1;
-    const before = this.#tip.hash;
-    const text = canonicalText(content, number, before);
-    const hash = this.#hash(text);
-    this.#tip = { number, hash };
-    this.#keep({ text, hash });
+    this.#chain.append((number, before) => canonicalText(content, number, before));
+    while (this.#chain.length > limits.decisionRecords) this.#chain.dropOldest();
   }
 
-  #keep(sealed: SealedRecord): void {
-    const oldest = this.#records.push(sealed);
-    if (oldest) this.#anchor = { number: this.#anchor.number + 1, hash: oldest.hash };
-  }
-
-  /** D4. An old link that is no longer stored cannot be compared. */
+  /** D4. */
   witness(link: ChainLink): void {
-    const known =
-      link.number === this.#anchor.number
-        ? this.#anchor
-        : this.#records.at(link.number - this.#anchor.number - 1);
-    if (known && known.hash !== link.hash) this.#disputed ??= link.number;
-    if (link.number > this.#tip.number) this.#disputed ??= link.number;
+    this.#chain.witness(link);
   }
 
   record(number: number): DecisionRecord | undefined {
-    const sealed = this.#records.at(number - this.#anchor.number - 1);
+    const sealed = this.#chain.at(number);
     return sealed && recordOf(sealed);
   }
 
   /** The oldest first. Without `after`, the newest ones. */
   list(limit: number, after?: number): readonly DecisionRecord[] {
-    const from = after === undefined ? this.#records.length - limit : after - this.#anchor.number;
-    return this.#records
+    const { ends, length } = this.#chain;
+    const from = Math.max(0, after === undefined ? length - limit : after - ends.anchor.number);
+    return this.#chain
       .all()
-      .slice(Math.max(0, from), Math.max(0, from) + limit)
+      .slice(from, from + limit)
       .map(recordOf);
   }
 
@@ -110,59 +81,24 @@ export class DecisionChain {
   }
 
   toJSON(): StoredChain {
-    return {
-      anchor: this.#anchor,
-      tip: this.#tip,
-      records: this.#records.all().map(recordOf),
-      disputed: this.#disputed,
-    };
+    return { ...this.#chain.ends, records: this.#chain.all().map(recordOf) };
   }
 
   restore(kept: StoredChain): void {
-    this.#anchor = kept.anchor;
-    this.#tip = kept.tip;
-    this.#records = new RingBuffer(limits.decisionRecords);
-    for (const record of kept.records)
-      this.#keep({ text: canonicalText(record, record.number, record.before), hash: record.hash });
-    this.#disputed = kept.disputed;
+    this.#chain.restore(kept, kept.records.map(linkedOf));
   }
 }
 
 /** Computes all hashes again and returns the first record that does not match. */
-export function verifyChain(
-  { anchor, tip, records, disputed }: StoredChain,
-  epoch: string,
-  hash: Hash,
-): ChainVerdict {
-  const verdict = (number: number, what: string): ChainVerdict => ({
-    ok: false,
-    records: records.length,
-    anchor,
-    tip,
-    problem: { number, what },
-  });
-  if (anchor.number === 0 && anchor.hash !== hash(epoch))
-    return verdict(1, 'does not begin with the hash of the epoch');
-  let last = anchor;
-  for (const record of records) {
-    const number = last.number + 1;
-    if (record.number !== number)
-      return verdict(number, `is missing: the next one there is ${record.number}`);
-    if (hash(canonicalText(record, number, record.before)) !== record.hash)
-      return verdict(number, 'does not match its hash: it was changed');
-    if (record.before !== last.hash) return verdict(number, 'does not build on the one before it');
-    last = record;
-  }
-  if (last.number < tip.number)
-    return verdict(last.number + 1, `is missing: there were ${tip.number}`);
-  if (last.number !== tip.number || last.hash !== tip.hash)
-    return verdict(last.number, 'is not the one that was the newest');
-  if (disputed !== null)
-    return verdict(
-      disputed,
-      'is not what a later round of decisions saw: an entry of the log was altered',
-    );
-  return { ok: true, records: records.length, anchor, tip, problem: null };
+export function verifyChain(stored: StoredChain, epoch: string, hash: Hash): ChainVerdict {
+  const { anchor, records, tip } = stored;
+  const problem = findChainProblem(stored, records.map(linkedOf), epoch, hash);
+  return { ok: problem === null, records: records.length, anchor, tip, problem };
+}
+
+function linkedOf(record: DecisionRecord) {
+  const { before, hash, number } = record;
+  return { number, before, hash, text: canonicalText(record, number, before) };
 }
 
 type CanonicalRecord = readonly [

@@ -2,8 +2,11 @@
  * Entries that this replica has proposed and that the log has not committed or dropped yet, with
  * the clients and the parent that wait for them.
  */
+
+import { type AuditFacts, senderOfJoin } from '../audit/apply-audited.ts';
 import { must } from '../base/assert.ts';
 import { isEqual } from '../base/equal.ts';
+import type { Sender } from '../model/audit.ts';
 import { type Feature, featuresForRequest, hasFeature, ownFeatures } from '../model/features.ts';
 import type { RequestAnswer } from './changes.ts';
 import { type Command, encodeCommand } from './commands.ts';
@@ -41,7 +44,7 @@ export class ProposalTracker {
     return proposal;
   }
 
-  proposeRequest({ actor, idempotencyKey, request, ticket }: ReceivedRequest): void {
+  proposeRequest({ idempotencyKey, request, sender, ticket }: ReceivedRequest): void {
     for (const feature of featuresForRequest(request)) {
       const outdated = this.#replicasWithout(feature);
       if (outdated.length === 0) continue;
@@ -51,7 +54,15 @@ export class ProposalTracker {
       return;
     }
     const hasVersions = this.#replicasWithout('releases').length === 0;
-    const command = { type: 'request', request, idempotencyKey, actor, hasVersions } as const;
+    const [actor, audit] = [sender?.name, this.#auditFactsOf(sender ?? senderOfJoin(request))];
+    const command = {
+      type: 'request',
+      request,
+      idempotencyKey,
+      actor,
+      hasVersions,
+      audit,
+    } as const;
     this.#tickets.set(this.propose(command), ticket);
   }
 
@@ -103,6 +114,11 @@ export class ProposalTracker {
       .map(({ name }) => name);
     if (ownFeatures(init.software).includes(feature)) return others;
     return [init.replica?.name ?? init.name, ...others];
+  }
+
+  #auditFactsOf(sender: Sender | undefined): AuditFacts | undefined {
+    if (sender === undefined || this.#replicasWithout('access').length > 0) return undefined;
+    return { sender, tip: this.#context.state.audit.tip };
   }
 
   #takeTicket(proposal: number): number | undefined {

@@ -14,6 +14,7 @@
  *  S6. Two instances never have the same volumes: a node has at most one of a service with volumes.
  */
 import { ObjectTable } from '../artifacts/object-table.ts';
+import { AuditTrail } from '../audit/audit-trail.ts';
 import { assert, must } from '../base/assert.ts';
 import type { TokenRecord } from '../model/membership.ts';
 import type { NodeContents } from '../model/node-contents.ts';
@@ -23,8 +24,9 @@ import type { ServiceSpec } from '../model/service.ts';
 import { readSpec, SPEC_FORMAT, writeSpec } from '../model/stored-spec.ts';
 import { assertTasks, TaskQueue } from '../tasks/task-queue.ts';
 import type { AlertRecord } from './alerts.ts';
-import { DecisionChain, type Hash } from './decision-chain.ts';
+import { DecisionChain } from './decision-chain.ts';
 import { assertFormations, Formations } from './formations.ts';
+import type { Hash } from './hash-chain.ts';
 import {
   assignedVersion,
   type ChildState,
@@ -78,6 +80,7 @@ export class OrchestratorState {
   readonly objects = new ObjectTable();
   readonly volumes = new VolumeTable();
   decisions: DecisionChain;
+  readonly audit: AuditTrail;
   readonly hash: Hash;
 
   // Indexes, which `restore` rebuilds.
@@ -91,6 +94,7 @@ export class OrchestratorState {
   constructor(hash: Hash) {
     this.hash = hash;
     this.decisions = new DecisionChain(hash);
+    this.audit = new AuditTrail(hash);
   }
 
   resource(kind: string, name: string): ResourceRecord | undefined {
@@ -268,6 +272,7 @@ export class OrchestratorState {
       objects: this.objects,
       volumes: this.volumes,
       decisions: this.decisions,
+      audit: this.audit,
     };
   }
 
@@ -321,6 +326,7 @@ export class OrchestratorState {
     this.tasks.restore(stored.tasks);
     this.objects.restore(stored.objects);
     this.volumes.restore(stored.volumes);
+    this.audit.restore(stored.audit);
     // Older snapshots have no decision records, so the chain begins here.
     if (stored.decisions) this.decisions.restore(stored.decisions);
     else this.decisions.begin(this.epoch);

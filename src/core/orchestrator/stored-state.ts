@@ -1,5 +1,7 @@
 /** The replicated state of an orchestrator as JSON, in snapshots. Older ones lack some fields. */
+
 import type { StoredObjects } from '../artifacts/object-table.ts';
+import type { StoredAudit } from '../audit/audit-trail.ts';
 import type { TokenRecord } from '../model/membership.ts';
 import type { NodeContents } from '../model/node-contents.ts';
 import type { PublishedPort } from '../model/publish.ts';
@@ -48,4 +50,5 @@ export interface StoredState {
   objects?: StoredObjects;
   volumes?: ReturnType<VolumeTable['toJSON']>;
   decisions?: StoredChain;
+  audit?: StoredAudit;
 }

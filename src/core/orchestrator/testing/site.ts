@@ -121,7 +121,8 @@ export class TestOrchestrator {
     actor?: string,
   ): RequestAnswer | undefined {
     this.#ticket += 1;
-    this.step({ type: 'requestReceived', ticket: this.#ticket, request, idempotencyKey, actor });
+    const sender = actor === undefined ? undefined : { name: actor };
+    this.step({ type: 'requestReceived', ticket: this.#ticket, request, idempotencyKey, sender });
     return this.answers.at(-1);
   }
 

@@ -1,0 +1,18 @@
+/** The address of the client of a request, also if other replicas have forwarded it. */
+import type { IncomingMessage } from 'node:http';
+import { TLSSocket } from 'node:tls';
+import { replicaOf } from './identity-name.ts';
+
+/** A replica names its client here when it forwards a request. Others are not believed. */
+export const CLIENT_HEADER = 'tendril-client';
+
+export function clientAddressOf({ headers, socket }: IncomingMessage): string {
+  const named = headers[CLIENT_HEADER];
+  if (typeof named === 'string' && isReplica(socket)) return named;
+  return (socket.remoteAddress ?? '').replace(/^::ffff:/, '');
+}
+
+function isReplica(socket: unknown): boolean {
+  if (!(socket instanceof TLSSocket) || !socket.authorized) return false;
+  return replicaOf(socket.getPeerX509Certificate()?.subjectAltName) !== null;
+}

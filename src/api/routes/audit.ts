@@ -1,0 +1,57 @@
+/** The audit trail, and the check of its hashes. */
+import * as z from 'zod/mini';
+import { limits } from '../../core/base/limits.ts';
+import { auditRecordSchema, auditVerdictSchema } from '../../core/model/audit.ts';
+import type { Api, RouteContext } from '../context.ts';
+import { integerText, list } from '../schemas.ts';
+
+const tags = ['audit'];
+const config = { permission: 'audit.read' } as const;
+
+/** By default. */
+const LISTED = 50;
+
+const text = z.optional(z.string().check(z.maxLength(limits.auditTextLength)));
+const auditQuerySchema = z.strictObject({
+  limit: z.optional(integerText(limits.auditPage)),
+  after: z.optional(integerText(Number.MAX_SAFE_INTEGER)),
+  withinMs: z.optional(integerText(Number.MAX_SAFE_INTEGER)),
+  user: text,
+  action: text,
+  subject: text,
+  namespace: text,
+});
+
+export function auditRoutes(api: Api, { backend, clock }: RouteContext): void {
+  api.get(
+    '/v1/audit',
+    {
+      schema: {
+        operationId: 'listAuditRecords',
+        summary: 'Lists the newest audit records, or those after a number, oldest first',
+        tags,
+        querystring: auditQuerySchema,
+        response: { 200: list(auditRecordSchema) },
+      },
+      config,
+    },
+    ({ query: { limit = LISTED, withinMs, ...filter } }) => {
+      const sinceMs = withinMs === undefined ? undefined : clock.nowMs() - withinMs;
+      return { items: backend.audit.list({ ...filter, limit, sinceMs }) };
+    },
+  );
+
+  api.get(
+    '/v1/audit/verify',
+    {
+      schema: {
+        operationId: 'verifyAuditTrail',
+        summary: 'Checks the hashes of all audit records',
+        tags,
+        response: { 200: auditVerdictSchema },
+      },
+      config,
+    },
+    () => backend.audit.verify(),
+  );
+}

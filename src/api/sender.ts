@@ -1,0 +1,43 @@
+/** The sender of a request, for the audit trail. */
+import type { FastifyRequest } from 'fastify';
+import { parseJson } from '../core/base/parse-json.ts';
+import { type Sender, senderSchema } from '../core/model/audit.ts';
+import { tolerant } from '../core/model/compatibility.ts';
+import { parseToken } from '../core/model/token.ts';
+import { bearerToken } from './access.ts';
+import { actorOf } from './actor.ts';
+import type { ApiComponents } from './context.ts';
+
+/** The parent says here where a request that it forwards has come from. */
+const SENDER_HEADER = 'tendril-sender';
+const SENDER_HEADER_LENGTH = 2_000;
+
+type SenderContext = Pick<ApiComponents, 'addressOf' | 'name'>;
+
+/** Call it after the access was checked. Undefined on routes that need no token. */
+export function senderOf(context: SenderContext, request: FastifyRequest): Sender | undefined {
+  const name = actorOf(request);
+  if (name === undefined) return undefined;
+  const text = bearerToken(request.headers.authorization);
+  // Only the parent gets here without a token.
+  if (text === undefined) return { ...senderAtParent(request), name };
+  const token = parseToken(text);
+  const address = context.addressOf?.(request.raw);
+  return { name, token: token.ok ? token.value.id : undefined, address };
+}
+
+/** For a request that is forwarded to a cluster. */
+export function senderHeader(
+  context: SenderContext,
+  request: FastifyRequest,
+): Record<string, string> {
+  const { address, parents = [], token } = senderOf(context, request) ?? {};
+  const sender = { name: '', token, address, parents: [...parents, context.name?.() ?? ''] };
+  return { [SENDER_HEADER]: JSON.stringify(sender) };
+}
+
+function senderAtParent({ headers }: FastifyRequest): Sender | undefined {
+  const text = headers[SENDER_HEADER];
+  if (typeof text !== 'string' || text.length > SENDER_HEADER_LENGTH) return undefined;
+  return tolerant(senderSchema).safeParse(parseJson(text)).data;
+}
