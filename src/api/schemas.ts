@@ -6,8 +6,9 @@
  * that other fields can be added later.
  */
 import * as z from 'zod/mini';
-import { NAME_HINT, NAME_PATTERN } from '../core/base/ids.ts';
+import { ID_PATTERN, ID_SOURCE, NAME_HINT, NAME_PATTERN } from '../core/base/ids.ts';
 import { limits } from '../core/base/limits.ts';
+import { FULL_NAME_SOURCE, NAMESPACE_SOURCE } from '../core/base/namespaces.ts';
 import { addressBytes } from '../core/base/networks.ts';
 import { checkSelect } from '../core/formation/selector-schema.ts';
 import { KINDS } from '../core/kinds/registry.ts';
@@ -28,6 +29,7 @@ import {
   sealedSchema,
 } from '../core/model/join.ts';
 import { labelChangesSchema, labelsSchema } from '../core/model/labels.ts';
+import { fullNameSchema } from '../core/model/names.ts';
 import { nodeUsageViewSchema } from '../core/model/node-use.ts';
 import { keyPatternSchema, objectKeySchema, objectValueSchema } from '../core/model/object.ts';
 import { groupViewSchema, REPLICA_ROLES } from '../core/model/replicas.ts';
@@ -73,15 +75,22 @@ export const flag = z.pipe(
 
 // ---- requests
 
-export const nameParamsSchema = z.strictObject({ name: nameSchema });
+export const nameParamsSchema = z.strictObject({ name: fullNameSchema });
+/** `backup-7`, or `shop_backup-7` in the namespace `shop`. */
+const runIdSchema = z
+  .string()
+  .check(
+    z.regex(
+      new RegExp(`^(?!default_)(?:${NAMESPACE_SOURCE}_)?${NAME_PATTERN.source.slice(1)}`),
+      `a name has ${NAME_HINT}`,
+    ),
+  );
+export const runParamsSchema = z.strictObject({ name: runIdSchema });
 /** To read a service. A cluster also has those of its parent, such as `parent:web-3`. */
 const readNameSchema = z
   .string()
   .check(
-    z.regex(
-      new RegExp(`${NAME_PATTERN.source}|^parent:[a-z0-9][a-z0-9.-]{0,126}$`),
-      `a name has ${NAME_HINT}`,
-    ),
+    z.regex(new RegExp(`^(?:${FULL_NAME_SOURCE}|parent:${ID_SOURCE})$`), `a name has ${NAME_HINT}`),
   );
 export const readParamsSchema = z.strictObject({ name: readNameSchema });
 /** `n2` or `garching/n2`, URL-encoded. */
@@ -96,9 +105,7 @@ export const nodeParamsSchema = z.strictObject({
     ),
 });
 export const instanceParamsSchema = z.strictObject({
-  id: z
-    .string()
-    .check(z.regex(/^[a-z0-9][a-z0-9.-]{0,126}$/, 'expected an instance such as web-3')),
+  id: z.string().check(z.regex(ID_PATTERN, 'expected an instance such as web-3')),
 });
 /** URL-encoded. */
 export const volumeParamsSchema = z.strictObject({
@@ -157,9 +164,10 @@ export const createTokenBodySchema = z.strictObject({
 export const replicaRoleBodySchema = z.strictObject({ role: z.enum(REPLICA_ROLES) });
 
 const runSchema = z.strictObject({
-  id: nameSchema,
+  /** It determines the namespace of the run. */
+  id: runIdSchema,
   /** Of a declared task. With `spec`, any name, for people. */
-  name: nameSchema,
+  name: fullNameSchema,
   spec: z.optional(taskSpecSchema.check(checkSelect, checkProgram)),
   /** Of the declared task. */
   parameters: z.optional(z.record(z.string(), z.string().check(z.maxLength(limits.envValueBytes)))),
@@ -208,9 +216,9 @@ export const setObjectsBodySchema = z.strictObject({
 });
 
 export const runsQuerySchema = z.strictObject({
-  after: z.optional(nameSchema),
+  after: z.optional(runIdSchema),
   limit: z.optional(integerText(1_000)),
-  task: z.optional(nameSchema),
+  task: z.optional(fullNameSchema),
   newest: z.optional(flag),
 });
 export const runQuerySchema = z.strictObject({ waitMs: z.optional(integerText(30_000)) });

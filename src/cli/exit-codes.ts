@@ -30,6 +30,8 @@ const BY_ERROR: Partial<Record<ErrorCode, ExitName>> = {
   too_large: 'usage',
   token_malformed: 'usage',
   not_found: 'notFound',
+  namespace_missing: 'notFound',
+  namespace_not_empty: 'refused',
   unauthenticated: 'refused',
   forbidden: 'refused',
   token_unknown: 'refused',

@@ -3,7 +3,7 @@
 import { limits } from '../core/base/limits.ts';
 import { ok, type Result, refused } from '../core/base/result.ts';
 import { TokenBucket } from '../core/base/token-bucket.ts';
-import type { BlobReference } from '../core/model/artifact.ts';
+import { type BlobReference, contentsOf } from '../core/model/artifact.ts';
 import type { ErrorDetail } from '../core/model/errors.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { SecretCipher } from '../core/model/secrets.ts';
@@ -94,7 +94,9 @@ export class RequestChecker {
     const { artifacts } = this.#components;
     let refusal: RequestRefusal | null = null;
     if (request.type === 'applyResource' && request.kind === 'Artifact')
-      refusal = await artifacts.copyToMajority(request.name, [request.spec as BlobReference]);
+      refusal = await artifacts.copyToMajority(request.name, [
+        contentsOf(request.spec as BlobReference),
+      ]);
     else if (request.type === 'setObjects') {
       const blobs = request.objects.map(({ bytes, sha256 }) => ({ sha256, bytes, folder: false }));
       refusal = await artifacts.copyToMajority(request.objects[0]?.key ?? '', blobs);

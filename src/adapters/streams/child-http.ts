@@ -4,6 +4,7 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { ID_SOURCE } from '../../core/base/ids.ts';
 import type { BlobReference } from '../../core/model/artifact.ts';
 import {
   CONNECTIONS_PATH,
@@ -16,7 +17,7 @@ import { VOLUME_PATTERN } from '../../core/model/volume.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import { sendBytes, sendError } from './http-answers.ts';
 
-const LOGS_PATH = /^\/v1\/instances\/([a-z0-9][a-z0-9.-]{0,126})\/logs$/;
+const LOGS_PATH = new RegExp(`^/v1/instances/(${ID_SOURCE})/logs$`);
 const TAIL_LINES_MAX = 1_000_000;
 
 /** As in core/model/top.ts, whose schemas an idle worker does not load. */

@@ -2,8 +2,11 @@
 import * as z from 'zod/mini';
 import { must } from '../../core/base/assert.ts';
 import { isEqual } from '../../core/base/equal.ts';
+import { DEFAULT_NAMESPACE, namespaceOf } from '../../core/base/namespaces.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
+import { withRelativeNames } from '../../core/kinds/references.ts';
 import { KINDS, kindNamed } from '../../core/kinds/registry.ts';
+import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { inApplyOrder } from '../../core/kinds/service/apply-order.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { topologyKind } from '../../core/kinds/topology/kind.ts';
@@ -91,7 +94,8 @@ function readResources(inputs: readonly unknown[]): Resource[] {
       });
       continue;
     }
-    const resource = validate(kind.schema, input);
+    const parsed = validate(kind.schema, input);
+    const resource = parsed.ok ? resolveNames(parsed.value, DEFAULT_NAMESPACE) : parsed;
     if (!resource.ok) {
       onlyUnknownKinds = false;
       for (const { path, message } of resource.error)
@@ -162,7 +166,11 @@ function difference({ backend }: RouteContext, resource: Resource): ApplyResult 
     return { ...result, effect: 'refused', error: errorBody(refusalError(answer.error)).error };
   const view = backend.resource(kind, metadata.name);
   const before = view === null ? null : { labels: view.labels, spec: view.spec };
-  const after = { labels: metadata.labels, spec: backend.preview(kind, declaration) };
+  const shown = backend.preview(kind, declaration);
+  const after = {
+    labels: metadata.labels,
+    spec: withRelativeNames(kind.kind, shown, namespaceOf(metadata.name)),
+  };
   const effect = before === null ? 'created' : isEqual(before, after) ? 'unchanged' : 'changed';
   const { replaced, rewritten, signalled } = backend.impactOf(kind, declaration);
   return {

@@ -1,7 +1,9 @@
 /** The routes of all kinds of resources: list, get, put and delete. */
 
+import { namespaceOf } from '../../core/base/namespaces.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
+import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type Api, type RouteContext, submit } from '../context.ts';
 import { invalid } from '../errors.ts';
@@ -74,7 +76,12 @@ function writeRoutes(kind: ResourceKind, api: Api, context: RouteContext): void 
       },
     },
     (request) => {
-      const { metadata, spec } = request.body as Resource;
+      const resolved = resolveNames(request.body as Resource, namespaceOf(request.params.name));
+      if (!resolved.ok) {
+        const details = resolved.error.map(({ field, message }) => ({ field, message }));
+        throw new CodedError('invalid_manifest', '', details);
+      }
+      const { metadata, spec } = resolved.value;
       if (metadata.name !== request.params.name)
         throw invalid(
           'metadata.name',

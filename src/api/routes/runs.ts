@@ -1,15 +1,18 @@
 /** Runs of tasks. */
 import type * as z from 'zod/mini';
+import { fullName, namespaceOf, namespaceOfId } from '../../core/base/namespaces.ts';
+import { checkReferences, withFullNames } from '../../core/kinds/references.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ClientRequest, RequestOutcome } from '../../core/model/requests.ts';
 import { runViewSchema } from '../../core/model/run-view.ts';
 import { type TaskSpec, workOf } from '../../core/model/task.ts';
 import type { TaskWork } from '../../core/model/task-messages.ts';
 import { type Api, callSignal, type RouteContext, submit } from '../context.ts';
+import { invalid } from '../errors.ts';
 import {
   list,
-  nameParamsSchema,
   outcomeSchema,
+  runParamsSchema,
   runQuerySchema,
   runsQuerySchema,
   submitRunsBodySchema,
@@ -48,7 +51,7 @@ function readRoutes(api: Api, { backend, clock }: RouteContext): void {
         summary: 'Returns a run of a task',
         description: 'With waitMs, the answer comes when the run has ended, or after this time.',
         tags,
-        params: nameParamsSchema,
+        params: runParamsSchema,
         querystring: runQuerySchema,
         response: { 200: runViewSchema },
       },
@@ -92,7 +95,7 @@ function writeRoutes(api: Api, context: RouteContext): void {
         operationId: 'cancelRun',
         summary: 'Ends a run, and stops its processes',
         tags,
-        params: nameParamsSchema,
+        params: runParamsSchema,
         response: { 200: outcomeSchema },
       },
       config: { permission: 'tasks.write', errors: ['not_found'] },
@@ -116,7 +119,21 @@ function submissionOf(
   };
   return {
     type: 'submitRuns',
-    runs: runs.map(({ spec, ...run }) => ({ ...run, work: spec && placeOf(spec) })),
+    runs: runs.map(resolveRun).map(({ spec, ...run }) => ({ ...run, work: spec && placeOf(spec) })),
     works,
   };
+}
+
+type WrittenRun = z.output<typeof submitRunsBodySchema>['runs'][number];
+
+/** The names in a run are relative to the namespace of its id. */
+function resolveRun(run: WrittenRun, at: number): WrittenRun {
+  const namespace = namespaceOfId(run.id);
+  const name = fullName(run.name, namespace);
+  if (namespaceOf(name) !== namespace)
+    throw invalid(`runs[${at}].name`, `is not in ${namespace}, the namespace of the id`);
+  const spec = withFullNames('Task', run.spec, namespace);
+  const [finding] = checkReferences('Task', spec, namespace);
+  if (finding) throw invalid(`runs[${at}].${finding.field}`, finding.message);
+  return { ...run, name, spec };
 }

@@ -1,5 +1,9 @@
-/** Limits of configs and secrets: a part of limits.ts. */
+/** Limits of namespaces, configs and secrets: a part of limits.ts. */
 export const configLimits = {
+  /** Namespaces of one orchestrator. Protects its memory and its snapshots. */
+  namespaces: 1_000,
+  /** Namespaces with which one service, artifact or object is shared. Protects the log. */
+  sharedWith: 64,
   /** Configs of one orchestrator. Protects its memory and its snapshots. */
   configs: 1_000,
   /** Values of one config. Protects the log and the messages to nodes. */

@@ -10,6 +10,10 @@ export const NAME_PATTERN = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 export const NAME_HINT =
   'lower-case letters, digits and "-", at most 63, starting and ending with a letter or digit';
 
+/** The id of an instance, or of an attempt of a task. For use in patterns. */
+export const ID_SOURCE = '[a-z0-9][a-z0-9._-]{0,126}';
+export const ID_PATTERN = new RegExp(`^${ID_SOURCE}$`);
+
 export function isName(text: string): boolean {
   return NAME_PATTERN.test(text);
 }
@@ -26,4 +30,10 @@ export function toName(text: string): string {
 /** How many levels above its orchestrator the service was declared. Each adds a part to the id. */
 export function levelOf(instance: string): number {
   return instance.split('.').length - 1;
+}
+
+/** `db.1` is the `db` of the parent, and `db.2` that of the grandparent. */
+export function splitLevel(text: string): { readonly name: string; readonly level: number } {
+  const [, name = text, level = '0'] = /^(.+)\.(\d+)$/.exec(text) ?? [];
+  return { name, level: Number(level) };
 }

@@ -2,8 +2,25 @@
  * The full name of a resource is `NAME.NAMESPACE`, such as `db.shop`. In the namespace `default` it
  * is only `NAME`, as in releases without namespaces. The log, the API and the uplink use full names
  * (ADR 0041).
+ *
+ * Dots have another meaning in ids and in the keys of objects. So these begin with their namespace:
+ * the instance `shop_db-3`, the run `shop_backup-7`, the object `shop:models/a.bin`.
  */
+import { NAME_PATTERN } from './ids.ts';
+
 export const DEFAULT_NAMESPACE = 'default';
+
+/**
+ * For use in patterns. It begins with a letter, because the number in the volume `db.1/data` is a
+ * level. It is short, because it is a part of ids.
+ */
+export const NAMESPACE_SOURCE = '[a-z](?:[a-z0-9-]{0,30}[a-z0-9])?';
+export const NAMESPACE_PATTERN = new RegExp(`^${NAMESPACE_SOURCE}$`);
+export const NAMESPACE_HINT =
+  'lower-case letters, digits and "-", at most 32, starting with a letter';
+
+export const FULL_NAME_SOURCE = `${NAME_PATTERN.source.slice(1, -1)}(?:\\.${NAMESPACE_SOURCE})?`;
+export const FULL_NAME_PATTERN = new RegExp(`^${FULL_NAME_SOURCE}$`);
 
 /** `name`: as a user in `namespace` writes it. It may name another namespace. */
 export function fullName(name: string, namespace: string): string {
@@ -19,4 +36,54 @@ export function namespaceOf(full: string): string {
 export function relativeName(full: string, namespace: string): string {
   const [short = '', own = DEFAULT_NAMESPACE] = full.split('.');
   return own === namespace ? short : `${short}.${own}`;
+}
+
+/** The full name without its namespace. */
+export function shortName(full: string): string {
+  return full.split('.', 1)[0] ?? '';
+}
+
+/** The ids of the instances of `db.shop`, or of the runs of such a task, begin with `shop_db`. */
+export function idPrefixOf(full: string): string {
+  return fullId(shortName(full), namespaceOf(full));
+}
+
+/** `id`: of an instance or a run, as a user in `namespace` writes it. */
+export function fullId(id: string, namespace: string): string {
+  return withPrefix(id, '_', namespace);
+}
+
+export function namespaceOfId(id: string): string {
+  return splitPrefix(id, '_').prefix ?? DEFAULT_NAMESPACE;
+}
+
+/** `key`: of an object, or a pattern of keys, as a user in `namespace` writes it. */
+export function fullKey(key: string, namespace: string): string {
+  return withPrefix(key, ':', namespace);
+}
+
+/** In a cluster, the namespace `shop` of the parent is `shop.1`. */
+export function namespaceOfKey(key: string): string {
+  return splitPrefix(key, ':').prefix ?? DEFAULT_NAMESPACE;
+}
+
+/** The key without its namespace. */
+export function shortKey(key: string): string {
+  return splitPrefix(key, ':').rest;
+}
+
+/** The inverse of `fullKey`. */
+export function relativeKey(full: string, namespace: string): string {
+  const { prefix = DEFAULT_NAMESPACE, rest } = splitPrefix(full, ':');
+  return prefix === namespace ? rest : `${prefix}:${rest}`;
+}
+
+function withPrefix(text: string, separator: string, namespace: string): string {
+  const { prefix = namespace, rest } = splitPrefix(text, separator);
+  return prefix === DEFAULT_NAMESPACE ? rest : `${prefix}${separator}${rest}`;
+}
+
+function splitPrefix(text: string, separator: string): { prefix?: string; rest: string } {
+  const at = text.indexOf(separator);
+  return at < 0 ? { rest: text } : { prefix: text.slice(0, at), rest: text.slice(at + 1) };
 }

@@ -6,6 +6,8 @@
  *  P2. A cluster keeps its name and the nodes that it has, as far as the new spec allows.
  *  P3. The result does not depend on the order of regions, clusters or nodes in the spec.
  */
+
+import { idPrefixOf } from '../base/namespaces.ts';
 import { ok, type Result, refused } from '../base/result.ts';
 import { textHash } from '../base/text-hash.ts';
 import type { LeadershipMode } from '../model/replicas.ts';
@@ -76,9 +78,12 @@ type ClusterToPlan = PlacedCluster & {
 
 const NAME_LENGTH = 63;
 
-/** `milan-north-m1`. A name that is too long is cut, and ends with a hash. */
+/**
+ * `milan-north-m1`, or `shop-milan-north-m1` in the namespace `shop`. A name that is too long is
+ * cut, and ends with a hash.
+ */
 function clusterName(topology: string, region: string, cluster: string): string {
-  const name = `${topology}-${region}-${cluster}`;
+  const name = `${idPrefixOf(topology).replace('_', '-')}-${region}-${cluster}`;
   if (name.length <= NAME_LENGTH) return name;
   const hash = textHash([topology, '/', region, '/', cluster]).toString(36);
   return `${name.slice(0, NAME_LENGTH - hash.length - 1)}-${hash}`;

@@ -1,5 +1,6 @@
 /** What a change would do to the running instances of services. Nothing here changes anything. */
 import { must } from '../base/assert.ts';
+import { namespaceOf } from '../base/namespaces.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { changedContents, changeOf } from '../model/spec-change.ts';
 import { withContents } from '../orchestrator/contents.ts';
@@ -38,6 +39,9 @@ export function impactOnUsers(
   const resource = (otherKind: string, other: string) =>
     otherKind === kind && other === name ? { spec } : state.resource(otherKind, other);
   return usersOf(state, `${kind}/${name}`).flatMap((service) =>
-    impactOnService(service, withContents({ resource }, must(service.declared, 'a declaration'))),
+    impactOnService(
+      service,
+      withContents({ resource }, must(service.declared, 'a declaration'), namespaceOf(service.key)),
+    ),
   );
 }

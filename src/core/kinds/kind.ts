@@ -24,7 +24,7 @@ export interface Declaration<Spec = unknown> {
 export interface Resource<Spec = unknown> {
   readonly apiVersion: string;
   readonly kind: string;
-  readonly metadata: Omit<Declaration, 'spec'>;
+  readonly metadata: Omit<Declaration, 'spec'> & { readonly namespace?: string | undefined };
   readonly spec: Spec;
 }
 
@@ -66,6 +66,8 @@ export interface ResourceKind<
   readonly short: readonly string[];
   /** What a user needs to see such a resource, and to apply or delete it. */
   readonly permissions: { readonly read: Permission; readonly write: Permission };
+  /** Its resources belong to namespaces. Otherwise they belong to the whole orchestrator. */
+  readonly isNamespaced?: true;
   /** One line for help texts and the API's document. */
   readonly summary: string;
   /** Of the whole manifest. */

@@ -8,6 +8,7 @@ import { artifactKind } from './artifact/kind.ts';
 import { cleanupKind } from './cleanup/kind.ts';
 import { configKind } from './config/kind.ts';
 import type { Resource, ResourceKind } from './kind.ts';
+import { namespaceKind } from './namespace/kind.ts';
 import { queueKind } from './queue/kind.ts';
 import { scalingPolicyKind } from './scaling-policy/kind.ts';
 import { secretKind } from './secret/kind.ts';
@@ -16,6 +17,7 @@ import { taskKind } from './task/kind.ts';
 import { topologyKind } from './topology/kind.ts';
 
 export const KINDS: readonly ResourceKind[] = [
+  namespaceKind,
   cleanupKind,
   queueKind,
   topologyKind,

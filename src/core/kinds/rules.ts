@@ -4,6 +4,7 @@ import { artifactRules } from './artifact/rules.ts';
 import { cleanupRules } from './cleanup/rules.ts';
 import { configRules } from './config/rules.ts';
 import type { ResourceRules } from './kind.ts';
+import { namespaceRules } from './namespace/rules.ts';
 import { queueRules } from './queue/rules.ts';
 import { scalingPolicyRules } from './scaling-policy/rules.ts';
 import { secretRules } from './secret/rules.ts';
@@ -15,6 +16,7 @@ export const RULES: ReadonlyMap<string, ResourceRules> = new Map([
   ['Artifact', artifactRules as ResourceRules],
   ['CleanupPolicy', cleanupRules as ResourceRules],
   ['Config', configRules as ResourceRules],
+  ['Namespace', namespaceRules as ResourceRules],
   ['ScalingPolicy', scalingPolicyRules as ResourceRules],
   ['Secret', secretRules as ResourceRules],
   ['Queue', queueRules as ResourceRules],

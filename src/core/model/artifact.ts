@@ -11,7 +11,7 @@ export const HASH_PATTERN = /^[0-9a-f]{64}$/;
 export const hashSchema = z.string().check(z.regex(HASH_PATTERN, 'a SHA-256 hash in hex'));
 export const blobBytesSchema = z.int().check(z.minimum(0), z.maximum(limits.blobBytes));
 
-/** The spec of a `kind: Artifact`. */
+/** The contents of a `kind: Artifact`. */
 export const blobReferenceSchema = z.strictObject({
   sha256: hashSchema,
   bytes: blobBytesSchema,
@@ -68,4 +68,9 @@ export function readFolder(text: string): readonly FolderFile[] {
 
 export function blobOf({ sha256, bytes }: FileBlob): BlobReference {
   return { sha256, bytes, folder: false };
+}
+
+/** Without the other fields of the spec of an artifact. */
+export function contentsOf({ sha256, bytes, folder }: BlobReference): BlobReference {
+  return { sha256, bytes, folder };
 }

@@ -131,6 +131,16 @@ const table = {
     message: 'Not found',
     hint: 'List what exists: tendril get KIND.',
   },
+  namespace_missing: {
+    status: 404,
+    message: 'The namespace does not exist',
+    hint: 'List them with tendril get namespaces. An administrator adds one with tendril namespace create NAME.',
+  },
+  namespace_not_empty: {
+    status: 409,
+    message: 'The namespace is not empty',
+    hint: 'Delete its resources first: tendril delete KIND NAME -n NAMESPACE.',
+  },
   object_not_allowed: {
     status: 403,
     message: 'The program may not use this object',

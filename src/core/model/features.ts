@@ -103,7 +103,23 @@ export function featuresFor(spec: ServiceSpec): readonly Feature[] {
   if (blobs || isNew) features.push('tasks');
   if (hasNewContainerFields(spec) || blobs?.some(isImageArchive)) features.push('operations');
   if (needsRuntimesFeature(spec)) features.push('runtimes');
+  if (spec.namespace !== undefined || usesOtherNamespace(spec)) features.push('access');
   return features;
+}
+
+/** `spec`: of a service or a task in `default`, where only the names of others have a namespace. */
+function usesOtherNamespace({ objects, uses }: ServiceSpec): boolean {
+  return (
+    uses.some(({ service }) => service.includes('.')) ||
+    objects.some(({ keys }) => keys.includes(':'))
+  );
+}
+
+/** Older replicas would drop the list. */
+function isShared(value: unknown): boolean {
+  return (
+    typeof value === 'object' && value !== null && Reflect.get(value, 'sharedWith') !== undefined
+  );
 }
 
 /** Whether it is a container with another entrypoint or user than that of its image. */
@@ -144,6 +160,7 @@ const FEATURE_OF_KIND: Readonly<Record<string, Feature>> = {
   Artifact: 'tasks',
   Task: 'tasks',
   Queue: 'tasks',
+  Namespace: 'access',
 };
 
 /** Configs and secrets that nodes get as files came with the same release as tasks. */
@@ -159,6 +176,7 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
   switch (request.type) {
     case 'applyResource': {
       const feature = FEATURE_OF_KIND[request.kind] ?? 'configs';
+      if (isShared(request.spec)) return [feature, 'access'];
       if (needsRuntimesFeature(request.spec)) return [feature, 'runtimes'];
       if (hasNewContainerFields(request.spec)) return [feature, 'operations'];
       return isForNodes(request.spec) ? [feature, FEATURE_OF_NODE_CONTENTS] : [feature];
@@ -179,8 +197,9 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
       const isNew = request.works.some(({ program }) => hasNewContainerFields(program));
       return isNew ? ['tasks', 'operations'] : ['tasks'];
     }
-    case 'cancelRun':
     case 'setObjects':
+      return request.objects.some(isShared) ? ['tasks', 'access'] : ['tasks'];
+    case 'cancelRun':
     case 'deleteObjects':
     case 'deleteVolume':
       return ['tasks'];
@@ -201,6 +220,7 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
       const { configs, update } = request.spec;
       const features = new Set(featuresFor(request.spec));
       if (configs.length > 0) features.add('configs');
+      if (isShared(request.spec)) features.add('access');
       if (update.strategy !== 'rolling') features.add('releases');
       return [...features];
     }

@@ -15,6 +15,7 @@
 
 import * as z from 'zod/mini';
 import { ADDRESS_PATTERN } from '../base/addresses.ts';
+import { ID_PATTERN } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
 import { tolerant } from './compatibility.ts';
 import { formationReportSchema, formationSchema } from './formation.ts';
@@ -22,12 +23,13 @@ import { gossipAddressSchema, gossipSettingsSchema } from './gossip.ts';
 import { INSTANCE_STATES } from './instance-state.ts';
 import { labelChangesSchema } from './labels.ts';
 import { migrationOrderSchema, migrationReportSchema } from './live-migration.ts';
+import { fullNameSchema } from './names.ts';
 import { contentsOrdersSchema, contentsReportSchema } from './node-contents.ts';
 import { nodeUseSchema } from './node-use.ts';
 import { closedPortSchema, publishedAddressesSchema, publishedPortSchema } from './publish.ts';
 import { childReadingsSchema } from './readings.ts';
 import { capacityGridSchema, instanceUsageSchema } from './self-organising.ts';
-import { nameSchema, type PlainSpec, type PortSpec } from './service.ts';
+import type { PlainSpec, PortSpec } from './service.ts';
 import { storedSpecSchema, writeSpec } from './stored-spec.ts';
 import { summarySchema } from './summary.ts';
 import { taskOrdersSchema, taskReportSchema, withStoredPrograms } from './task-messages.ts';
@@ -38,7 +40,7 @@ export const UPLINK_VERSION = 1;
 const session = z.string().check(z.minLength(1), z.maxLength(64));
 const version = z.int().check(z.minimum(0));
 const heartbeatMs = z.int().check(z.minimum(100), z.maximum(3_600_000));
-const instanceId = z.string().check(z.regex(/^[a-z0-9][a-z0-9.-]{0,126}$/));
+const instanceId = z.string().check(z.regex(ID_PATTERN));
 
 /**
  * Users read these texts in terminals, where control characters of a hostile node could overwrite
@@ -134,7 +136,7 @@ export function reasonWithOutput(reason: string, output: string): string {
 export const assignmentSchema = z.strictObject({
   id: instanceId,
   /** The name that the user gave the service, for containers, metrics and DNS. */
-  service: nameSchema,
+  service: fullNameSchema,
   spec: storedSpecSchema,
   /**
    * If it stands for several instances of a cluster: the number of the last restart that the user

@@ -1,10 +1,14 @@
 /** Objects: named values that change, whose bytes are blobs (ADR 0030). */
 import * as z from 'zod/mini';
 import { limits } from '../base/limits.ts';
+import { NAMESPACE_SOURCE, namespaceOfKey, shortKey } from '../base/namespaces.ts';
 import { blobBytesSchema, hashSchema } from './artifact.ts';
 
-/** Names with slashes between them, such as `models/2026/weights.bin`. */
-const KEY_PATTERN = /^(?!\.{1,2}(?:\/|$))[\w.-]+(?:\/(?!\.{1,2}(?:\/|$))[\w.-]+)*$/;
+/** See `namespaceOfKey`. */
+const PREFIX = `(?:${NAMESPACE_SOURCE}(?:\\.[1-9]\\d?)?:)?`;
+const PART = /(?!\.{1,2}(?:\/|$))[\w.-]+/.source;
+/** Names with slashes between them, such as `models/2026/weights.bin` or `shop:prices`. */
+const KEY_PATTERN = new RegExp(`^${PREFIX}${PART}(?:/${PART})*$`);
 const KEY_HINT = 'letters, digits, ".", "_" and "-", with "/" between names';
 export const objectKeySchema = z
   .string()
@@ -26,10 +30,14 @@ export function keyAt(key: string, root: string, node: string): string {
   return key.replace(PLACE, (_, scope: string) => (scope === 'node' ? name : cluster));
 }
 
-/** A key in which each `*` stands for any characters. */
+/** A key in which each `*` stands for any characters, within one namespace. */
 export const keyPatternSchema = z
   .string()
-  .check(z.minLength(1), z.maxLength(limits.objectKeyLength), z.regex(/^[\w./*-]+$/, KEY_HINT));
+  .check(
+    z.minLength(1),
+    z.maxLength(limits.objectKeyLength),
+    z.regex(new RegExp(`^${PREFIX}[\\w./*-]+$`), KEY_HINT),
+  );
 
 /** What an instance or a task may do with objects, over its socket. */
 export const objectUseSchema = z.strictObject({
@@ -64,8 +72,18 @@ export const objectViewSchema = z.strictObject({
 });
 export type ObjectView = z.output<typeof objectViewSchema>;
 
+/** Only for lists: the pattern for the objects of all namespaces. */
+export const ALL_OBJECTS = '*:*';
+
 /** Whether a key matches a pattern. */
 export function matchesPattern(pattern: string, key: string): boolean {
+  if (pattern === ALL_OBJECTS) return true;
+  return (
+    namespaceOfKey(pattern) === namespaceOfKey(key) && matchesText(shortKey(pattern), shortKey(key))
+  );
+}
+
+function matchesText(pattern: string, key: string): boolean {
   const [start = '', ...parts] = pattern.split('*');
   const end = parts.pop();
   if (end === undefined) return key === pattern;

@@ -2,6 +2,8 @@
 import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
+import { FULL_NAME_SOURCE } from '../base/namespaces.ts';
+import { fullNameSchema } from './names.ts';
 
 const NAME = NAME_PATTERN.source.slice(1, -1);
 const portNumber = z.int().check(z.minimum(1), z.maximum(65535));
@@ -34,7 +36,7 @@ export const publishSchema = z
         /** For TLS: the server name that the user's program sends. */
         host: z.optional(hostSchema),
         /** A secret with `certificate` and `key` for the host. Without it, the program ends TLS. */
-        certificate: z.optional(z.string().check(z.regex(NAME_PATTERN, NAME_HINT))),
+        certificate: z.optional(fullNameSchema),
         /** Whether the program gets the user's address in a header. */
         proxyProtocol: z._default(z.boolean(), false),
       })
@@ -59,7 +61,7 @@ export const publishedPortSchema = z.strictObject({
     .string()
     .check(
       z.maxLength(limits.nodePathLength),
-      z.regex(new RegExp(`^(\\.\\./)*${NAME}$`), NAME_HINT),
+      z.regex(new RegExp(`^(\\.\\./)*${FULL_NAME_SOURCE}$`), NAME_HINT),
     ),
 });
 export type PublishedPort = z.output<typeof publishedPortSchema>;

@@ -1,13 +1,13 @@
 /** The request and the answer of `tendril rebalance`. */
 import * as z from 'zod/mini';
 import { limits } from '../base/limits.ts';
-import { nameSchema } from './service.ts';
+import { fullNameSchema } from './names.ts';
 
 export const DEFAULT_MAX_MOVES = 10;
 
 export const rebalanceRequestSchema = z.strictObject({
   /** Without it: all services. */
-  service: z.optional(nameSchema),
+  service: z.optional(fullNameSchema),
   maxMoves: z._default(
     z.int().check(z.minimum(1), z.maximum(limits.rebalanceMoves)),
     DEFAULT_MAX_MOVES,

@@ -7,6 +7,7 @@
 import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
+import { FULL_NAME_PATTERN } from '../base/namespaces.ts';
 import type { InstanceBlob } from './artifact.ts';
 import { forManifests } from './compatibility.ts';
 import { TARGET_CHOICES } from './connections.ts';
@@ -24,6 +25,7 @@ import {
 } from './fields.ts';
 import { checkHealthPorts, healthSchema } from './health.ts';
 import { labelsSchema } from './labels.ts';
+import { fullNameSchema, metadataSchema, sharedWithSchema } from './names.ts';
 import { nearnessSchema } from './nearness.ts';
 import { objectUseSchema } from './object.ts';
 import { publishSchema } from './publish.ts';
@@ -154,7 +156,7 @@ const onChange = z._default(z.enum(['restart', 'signal', 'none']), 'restart');
 
 const contentsUseSchema = z
   .strictObject({
-    name: nameSchema,
+    name: fullNameSchema,
     /** Each value becomes a file in this folder, or else an environment variable. */
     folder: z.optional(z.string().check(z.maxLength(1024), z.regex(FILE_PATTERN, FILE_HINT))),
     onChange,
@@ -176,7 +178,7 @@ const fileSchema = z.strictObject({
 export type InstanceFile = z.output<typeof fileSchema>;
 
 const artifactUseSchema = z.strictObject({
-  name: nameSchema,
+  name: fullNameSchema,
   /** As the path of a file. */
   path: filePathSchema,
 });
@@ -198,7 +200,7 @@ const hostNameSchema = z
     ),
   );
 const useSchema = z.strictObject({
-  service: nameSchema,
+  service: fullNameSchema,
   /** More host names under which the program finds it. */
   names: z._default(z.array(hostNameSchema).check(z.maxLength(limits.usedServiceNames)), []),
   /** Which of its instances gets a connection. */
@@ -227,6 +229,8 @@ const common = {
   volumes: z._default(volumesSchema, []),
   /** Services that the program connects to (ADR 0031). */
   uses: z._default(usesSchema, []),
+  /** Other namespaces whose services may use this one. */
+  sharedWith: z.optional(sharedWithSchema),
   ports: z._default(portsSchema, []),
   /** Ports that orchestrators open for its users (ADR 0031). */
   publish: z._default(publishSchema, []),
@@ -289,11 +293,11 @@ const containerSpec = z.strictObject({
     .string()
     .check(z.minLength(1), z.maxLength(512), z.regex(/^[^\s]+$/, 'an image name has no spaces')),
   /** A secret with `username` and `password` for the registry of the image. */
-  imageLogin: z.optional(nameSchema),
+  imageLogin: z.optional(fullNameSchema),
   /** Without it: `always` for the tag `latest`, else `if-missing`. */
   imagePullPolicy: z.optional(z.enum(IMAGE_PULL_POLICIES)),
   /** An artifact with the output of `docker save`. The node takes the image from there. */
-  imageArchive: z.optional(nameSchema),
+  imageArchive: z.optional(fullNameSchema),
   /** Replaces the `ENTRYPOINT` of the image, and takes away its `CMD`. */
   entrypoint: z.optional(words),
   command: z.optional(words),
@@ -308,7 +312,7 @@ const containerSpec = z.strictObject({
 
 const BOOT_FILE_HINT =
   'expected the name of an artifact; send a file with tendril artifact put NAME PATH';
-const bootFile = z.optional(z.string().check(z.regex(NAME_PATTERN, BOOT_FILE_HINT)));
+const bootFile = z.optional(z.string().check(z.regex(FULL_NAME_PATTERN, BOOT_FILE_HINT)));
 const vmSpec = z.strictObject({
   runtime: z.literal('vm'),
   /** Names of artifacts. The guest boots from the kernel, or else from the disk. */
@@ -356,6 +360,8 @@ export const variantsSpecSchema = z.strictObject({
 
 /** What the orchestrator has put in the place of the names of secrets and artifacts. */
 interface SpecContents {
+  /** Missing in `default`. */
+  readonly namespace?: string | undefined;
   readonly sealed?: UsedSecrets | undefined;
   readonly blobs?: readonly InstanceBlob[] | undefined;
 }
@@ -385,7 +391,7 @@ const declaredSpecSchema = z.discriminatedUnion(
 export const serviceSchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),
   kind: z.literal('Service'),
-  metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
+  metadata: metadataSchema,
   spec: declaredSpecSchema,
 });
 /** The parsed form of a service. */

@@ -60,6 +60,7 @@ function programOf({
   sealed,
   selfOrganising,
   publish,
+  sharedWith,
   ...program
 }: ServiceSpec): unknown {
   return {

@@ -7,6 +7,7 @@ import * as z from 'zod/mini';
 import { assert } from '../base/assert.ts';
 import { instanceBlobSchema } from './artifact.ts';
 import { tolerant, withoutDefaults } from './compatibility.ts';
+import { namespaceNameSchema } from './names.ts';
 import { sealedSecretsSchema } from './secrets.ts';
 import {
   DEFAULT_MEMORY_BYTES,
@@ -29,6 +30,7 @@ const OLD_PROVEN_AFTER_MS = 2_000;
 const NEW_PROVEN_AFTER_MS = 10_000;
 const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSchema.def.options;
 const contents = {
+  namespace: z.optional(namespaceNameSchema),
   sealed: z.optional(sealedSecretsSchema),
   blobs: z.optional(z.readonly(z.array(instanceBlobSchema))),
   variant: z.optional(variantNameSchema),

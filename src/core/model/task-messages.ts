@@ -3,11 +3,13 @@
  * child, and the child reports their results until the parent has recorded them.
  */
 import * as z from 'zod/mini';
+import { ID_PATTERN } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
 import { fileBlobSchema } from './artifact.ts';
 import { durationSchema, filePathSchema } from './fields.ts';
+import { fullNameSchema } from './names.ts';
 import { objectKeySchema, placeKeySchema } from './object.ts';
-import { COVERAGES, nameSchema, type PlainSpec } from './service.ts';
+import { COVERAGES, type PlainSpec } from './service.ts';
 import { storedPlainSpecSchema, writeSpec } from './stored-spec.ts';
 
 /** Where a task runs, how often it is tried, and for how long. */
@@ -28,7 +30,7 @@ export const taskRulesSchema = z.strictObject({
   /** How many parts run at the same time. After a failure, no other begins. */
   rolling: z.optional(z.int().check(z.minimum(1), z.maximum(limits.taskParts))),
   /** A `kind: Queue`. Without one of this name, the order is first in, first out. */
-  queue: z._default(nameSchema, 'default'),
+  queue: z._default(fullNameSchema, 'default'),
   /** For queues with the order `priority`: higher comes first. */
   priority: z._default(z.int().check(z.minimum(-1_000), z.maximum(1_000)), 0),
   /** How long it runs, for queues with the order `shortest`. Without it, as long as last time. */
@@ -75,7 +77,7 @@ export interface TaskWork {
 }
 
 /** `ID.PART.ATTEMPT`. In a cluster, the attempt of the parent is a run. */
-export const attemptIdSchema = z.string().check(z.regex(/^[a-z0-9][a-z0-9.-]{0,126}$/));
+export const attemptIdSchema = z.string().check(z.regex(ID_PATTERN));
 
 const workNumber = z.int().check(z.minimum(1));
 

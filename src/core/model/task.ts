@@ -4,9 +4,10 @@
  */
 import * as z from 'zod/mini';
 import { limits } from '../base/limits.ts';
+import { fullNameSchema } from './names.ts';
 import { checkAbilities } from './runtime-abilities.ts';
 import { VARIABLE_PATTERN } from './secrets.ts';
-import { nameSchema, runtimeError, serviceSpecSchema } from './service.ts';
+import { runtimeError, serviceSpecSchema } from './service.ts';
 import { type TaskWork, taskRulesSchema } from './task-messages.ts';
 import { checkModule } from './wasm.ts';
 
@@ -27,6 +28,7 @@ const OF_SERVICES = {
   replicas: true,
   ports: true,
   uses: true,
+  sharedWith: true,
   placement: true,
   disconnect: true,
   update: true,
@@ -75,7 +77,7 @@ const starts = {
     {},
   ),
   /** It runs each time when all of these tasks have succeeded. */
-  after: z._default(z.array(nameSchema).check(z.maxLength(limits.taskTriggers)), []),
+  after: z._default(z.array(fullNameSchema).check(z.maxLength(limits.taskTriggers)), []),
   schedule: z.optional(scheduleSchema),
 };
 

@@ -7,6 +7,7 @@ import { DURATION_PATTERN, parseDurationMs } from '../base/duration.ts';
 import { limits } from '../base/limits.ts';
 import { quantity } from './fields.ts';
 import { labelsSchema } from './labels.ts';
+import { fullNameSchema } from './names.ts';
 import { DEFAULT_QUEUE } from './operation-limits.ts';
 import { LEADERSHIP_MODES } from './replicas.ts';
 import { nameSchema } from './service.ts';
@@ -66,7 +67,7 @@ const TOPOLOGY_STRATEGIES = ['rolling', 'recreate', 'canary'] as const;
 export const topologySpecSchema = z
   .strictObject({
     /** The queue in which changes of this topology wait. */
-    queue: z._default(nameSchema, DEFAULT_QUEUE),
+    queue: z._default(fullNameSchema, DEFAULT_QUEUE),
     strategy: z.prefault(
       z
         .strictObject({

@@ -2,8 +2,9 @@
  * Volumes: folders that a node keeps for a service. They outlive its instances (docs/volumes.md).
  */
 import * as z from 'zod/mini';
-import { levelOf, NAME_HINT, NAME_PATTERN } from '../base/ids.ts';
+import { levelOf, NAME_HINT, NAME_PATTERN, splitLevel } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
+import { FULL_NAME_SOURCE } from '../base/namespaces.ts';
 import { filePathSchema } from './fields.ts';
 
 const volumeSchema = z.strictObject({
@@ -14,7 +15,7 @@ const volumeSchema = z.strictObject({
 export const volumesSchema = z.array(volumeSchema).check(z.maxLength(limits.volumes));
 
 /** `db/data`, see `volumeOwner`. */
-export const VOLUME_PATTERN = /^[a-z0-9-]{1,63}(?:\.[1-9]\d?)?\/[a-z0-9-]{1,63}$/;
+export const VOLUME_PATTERN = new RegExp(`^${FULL_NAME_SOURCE}(?:\\.[1-9]\\d?)?/[a-z0-9-]{1,63}$`);
 
 interface SpecWithVolumes {
   readonly runtime: string;
@@ -59,6 +60,6 @@ export function volumeOwner(instance: string, service: string): string {
 
 /** The same owner as a child cluster calls it. */
 export function ownerInCluster(owner: string): string {
-  const [service = '', level = '0'] = owner.split('.');
-  return `${service}.${Number(level) + 1}`;
+  const { level, name } = splitLevel(owner);
+  return `${name}.${level + 1}`;
 }

@@ -24,6 +24,7 @@ import {
 import { deleteObjects, setObjects } from './object-requests.ts';
 import { promoteService, restartService, rollbackService } from './release-requests.ts';
 import { type RequestHandler, refuseRequest } from './request-handler.ts';
+import { findMissingNamespace } from './request-namespaces.ts';
 import {
   applyService,
   deleteService,
@@ -81,6 +82,8 @@ export function applyRequest(
   atMs: number,
   changes: Changes,
 ): RequestAnswer {
+  const missing = findMissingNamespace(state, request);
+  if (missing !== undefined) return refuseRequest('namespace_missing', missing);
   // The table has the handler for exactly this type of request.
   const handle = HANDLERS[request.type] as RequestHandler<ClientRequest['type']>;
   return handle(state, request, changes, atMs);

@@ -36,7 +36,7 @@ test.each<object>([
 ])('older nodes and replicas do not get %j', (fields) => {
   const task = declaredTaskSchema.parse({ ...plain, ...fields });
   const needs = [
-    featuresFor(withContents(withArtifact(false), specOf(fields))),
+    featuresFor(withContents(withArtifact(false), specOf(fields), 'default')),
     featuresForRequest({ type: 'applyResource', kind: 'Task', name: 'a', labels: {}, spec: task }),
     featuresForRequest({ type: 'submitRuns', works: [workOf(task)], runs: [] }),
   ];
@@ -56,7 +56,9 @@ test.each([
 
 test('an image archive is an artifact that exists and is a file', () => {
   const spec = specOf({ imageArchive: 'a' });
-  expect(missingContents({ resource: () => undefined }, spec)).toEqual(['artifact a']);
-  expect(missingContents(withArtifact(true), spec)).toEqual([expect.stringContaining('a folder')]);
-  expect(missingContents(withArtifact(false), spec)).toEqual([]);
+  expect(missingContents({ resource: () => undefined }, spec, 'default')).toEqual(['artifact a']);
+  expect(missingContents(withArtifact(true), spec, 'default')).toEqual([
+    expect.stringContaining('a folder'),
+  ]);
+  expect(missingContents(withArtifact(false), spec, 'default')).toEqual([]);
 });

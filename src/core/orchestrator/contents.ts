@@ -3,12 +3,15 @@
  * services.
  */
 
+import { DEFAULT_NAMESPACE, namespaceOf } from '../base/namespaces.ts';
+import type { ArtifactSpec } from '../kinds/artifact/schema.ts';
 import type { ConfigSpec } from '../kinds/config/schema.ts';
 import type { SealedSecretSpec } from '../kinds/secret/schema.ts';
-import type { BlobReference } from '../model/artifact.ts';
+import { type BlobReference, contentsOf } from '../model/artifact.ts';
 import { IMAGE_ARCHIVE_PATH, imageArchiveOf } from '../model/container.ts';
 import { imageLoginOf, type UsedSecret, VARIABLE_PATTERN } from '../model/secrets.ts';
 import type { InstanceFile, PlainSpec, ServiceSpec, SpecWithVariants } from '../model/service.ts';
+import { mayUse } from '../model/sharing.ts';
 import type { Variant } from '../model/variant-schema.ts';
 import { plainSpecsOf } from '../model/variants.ts';
 import { bootArtifactsOf, WITHOUT_BOOT_FILES } from '../model/vm.ts';
@@ -17,6 +20,17 @@ import type { ResourceRecord } from './records.ts';
 /** The configs, secrets and artifacts of an orchestrator, by kind and name. */
 interface Contents {
   resource(kind: string, name: string): Pick<ResourceRecord, 'spec'> | undefined;
+}
+
+/** Only what the namespace may use (NS4). */
+function contentsFor(state: Contents, namespace: string): Contents {
+  return {
+    resource(kind, name) {
+      const found = state.resource(kind, name);
+      const shared = kind === 'Artifact' ? (found?.spec as ArtifactSpec | undefined) : undefined;
+      return mayUse(namespace, namespaceOf(name), shared) ? found : undefined;
+    },
+  };
 }
 
 /** A service or a task. */
@@ -38,14 +52,20 @@ export function resourcesUsedBy(spec: UserOfContents | SpecWithVariants): string
 
 /** What the service uses and what does not exist, for a person to read. */
 export function missingContents(
-  state: Contents,
+  all: Contents,
   spec: UserOfContents | SpecWithVariants,
+  namespace: string,
 ): string[] {
   if (spec.runtime === undefined)
-    return [...new Set(plainSpecsOf(spec).flatMap((plain) => missingContents(state, plain)))];
+    return [
+      ...new Set(plainSpecsOf(spec).flatMap((plain) => missingContents(all, plain, namespace))),
+    ];
+  const state = contentsFor(all, namespace);
   const missing = resourcesUsedBy(spec).flatMap((resource) => {
     const [kind = '', name = ''] = resource.split('/');
-    return state.resource(kind, name) ? [] : `${kind.toLowerCase()} ${name}`;
+    if (state.resource(kind, name)) return [];
+    const sharing = namespaceOf(name) === namespace ? '' : ` with sharedWith: [${namespace}]`;
+    return `${kind.toLowerCase()} ${name}${sharing}`;
   });
   const imageLogin = imageLoginOf(spec);
   const login = imageLogin === undefined ? null : secretNamed(state, imageLogin);
@@ -81,10 +101,13 @@ function certificatesOf({ publish = [] }: Pick<UserOfContents, 'publish'>): read
  * Variables of the service win over those of its secrets, and these over those of its configs. A
  * later config or secret wins over an earlier one.
  */
-export function withContents(state: Contents, spec: PlainSpec): PlainSpec;
-export function withContents(state: Contents, spec: ServiceSpec): ServiceSpec;
-export function withContents(state: Contents, spec: ServiceSpec): ServiceSpec {
+export function withContents(all: Contents, declared: PlainSpec, namespace: string): PlainSpec;
+export function withContents(all: Contents, declared: ServiceSpec, namespace: string): ServiceSpec;
+export function withContents(all: Contents, declared: ServiceSpec, namespace: string): ServiceSpec {
+  const isMarked = namespace === (declared.namespace ?? DEFAULT_NAMESPACE);
+  const spec = isMarked ? declared : { ...declared, namespace };
   if (resourcesUsedBy(spec).length === 0) return spec;
+  const state = contentsFor(all, namespace);
   const env: Record<string, string> = {};
   const files = new Map<string, InstanceFile>();
   for (const { name, folder, onChange } of spec.configs) {
@@ -168,7 +191,8 @@ function sealedSecretsOf(state: Contents, spec: ServiceSpec): ServiceSpec['seale
 }
 
 function artifactNamed(state: Contents, name: string): BlobReference | undefined {
-  return state.resource('Artifact', name)?.spec as BlobReference | undefined;
+  const spec = state.resource('Artifact', name)?.spec as ArtifactSpec | undefined;
+  return spec && contentsOf(spec);
 }
 
 export function secretNamed(state: Contents, name: string): SealedSecretSpec | undefined {

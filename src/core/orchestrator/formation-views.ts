@@ -1,6 +1,9 @@
 /** What users and the home of the nodes see of formed clusters. */
+
+import { namespaceOf } from '../base/namespaces.ts';
 import type { PlannedCluster } from '../formation/plan-topology.ts';
 import { withVoters } from '../formation/voters.ts';
+import { withRelativeNames } from '../kinds/references.ts';
 import type { TopologyView } from '../kinds/topology/schema.ts';
 import type { TopologySpec } from '../model/topology.ts';
 import {
@@ -34,7 +37,8 @@ export function topologyView(record: ResourceRecord, context: ViewContext): Topo
       ...planned.map((one) => plannedClusterView(one, context)),
       ...unplanned.map((cluster) => formedClusterView(cluster, context)),
     ],
-    spec: spec as TopologySpec, // parsed when it was applied
+    // Parsed when it was applied.
+    spec: withRelativeNames('Topology', spec as TopologySpec, namespaceOf(name)),
   };
 }
 

@@ -3,6 +3,7 @@
  * far, and what the instances will be if all of it is committed.
  */
 import { must } from '../base/assert.ts';
+import { idPrefixOf } from '../base/namespaces.ts';
 import type { Feature } from '../model/features.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { mayHaveWork } from './children.ts';
@@ -316,7 +317,9 @@ export class ServicePlan {
   #nextInstance(): { readonly id: string; readonly number: number } {
     const { key } = this.service;
     const number = this.context.nextNumber();
-    const prefix = key.startsWith('parent:') ? `${key.slice('parent:'.length)}.` : `${key}-`;
+    const prefix = key.startsWith('parent:')
+      ? `${key.slice('parent:'.length)}.`
+      : `${idPrefixOf(key)}-`;
     return { id: `${prefix}${number}`, number };
   }
 

@@ -3,6 +3,7 @@
 import { must } from '../base/assert.ts';
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits.ts';
+import { namespaceOf } from '../base/namespaces.ts';
 import { ok } from '../base/result.ts';
 import { CANCELLED } from '../model/live-migration.ts';
 import type { ServiceSpec } from '../model/service.ts';
@@ -38,7 +39,7 @@ export const applyService: RequestHandler<'applyService'> = (state, request, cha
     return refuseRequest('limit_reached', `${limits.instances} instances in one orchestrator`);
   if (spec.volumes.length > 0 && state.volumes.size >= limits.volumeSets)
     return refuseRequest('limit_reached', `the volumes of ${limits.volumeSets} instances`);
-  const missing = missingContents(state, spec);
+  const missing = missingContents(state, spec, namespaceOf(name));
   if (missing.length > 0)
     return refuseRequest('conflict', explainMissing(`service ${name}`, missing));
   if (!service) {

@@ -1,6 +1,8 @@
 /** What the API shows of services: their phase, the reason for it, and their versions. */
 
 import { must } from '../base/assert.ts';
+import { namespaceOf } from '../base/namespaces.ts';
+import { withRelativeNames } from '../kinds/references.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { changedFields } from '../model/spec-change.ts';
 import type { ServicePhase, ServiceView, VersionView } from '../model/views.ts';
@@ -14,7 +16,10 @@ import { stateOf, type ViewContext } from './views.ts';
 export function serviceView(service: ServiceRecord, context: ViewContext): ServiceView {
   const instances = context.state.instancesOf(service.key);
   const running = instances.filter((instance) => context.observations.isReady(instance)).length;
-  const spec = shownSpec(service.declared ?? must(service.specs.get(service.generation), 'spec'));
+  const spec = shownSpec(
+    service,
+    service.declared ?? must(service.specs.get(service.generation), 'spec'),
+  );
   const wanted = wantedOf(service, spec, instances);
   const { phase, reason } = phaseOf(service, instances, { running, wanted }, context);
   return {
@@ -36,8 +41,13 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
 }
 
 /** Without secrets, which the spec of an instance of the parent contains. */
-function shownSpec({ sealed: _, ...spec }: ServiceSpec): ServiceSpec {
-  return spec.runtime === 'vm' && spec.blobs ? { ...spec, ...bootNamesOf(spec.blobs) } : spec;
+function shownSpec(
+  { service }: ServiceRecord,
+  { sealed: _, namespace: __, ...spec }: ServiceSpec,
+): ServiceSpec {
+  const named =
+    spec.runtime === 'vm' && spec.blobs ? { ...spec, ...bootNamesOf(spec.blobs) } : spec;
+  return withRelativeNames('Service', named, namespaceOf(service));
 }
 
 /** With an instance for each place, each one has a record, also while its child is offline. */
@@ -65,14 +75,18 @@ export function versionViews(service: ServiceRecord): VersionView[] {
   const versions = service.versions ?? [];
   return versions.map((version, at) => {
     const { createdAtMs, generation, outcome, reason = '' } = version;
-    const spec = shownSpec(version.declared ?? specOf(service, version));
+    const spec = shownSpec(service, version.declared ?? specOf(service, version));
     const before = versions[at - 1];
     return {
       generation,
       createdAtMs,
       outcome,
       isPresent: generation === service.generation,
-      change: changeTo(version, spec, before && (before.declared ?? specOf(service, before))),
+      change: changeTo(
+        version,
+        spec,
+        before && shownSpec(service, before.declared ?? specOf(service, before)),
+      ),
       reason,
       spec,
     };
@@ -87,7 +101,7 @@ function changeTo(
   if (cause === 'restart') return 'restarted';
   if (sameAs !== undefined) return `as version ${sameAs}`;
   if (!before) return '';
-  return changedFields(shownSpec(before), spec).join(', ') || 'its configs or secrets';
+  return changedFields(before, spec).join(', ') || 'its configs or secrets';
 }
 
 function phaseOf(

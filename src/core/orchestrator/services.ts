@@ -4,6 +4,7 @@
  */
 
 import { must } from '../base/assert.ts';
+import { namespaceOf } from '../base/namespaces.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { changeOf } from '../model/spec-change.ts';
 import type { Changes } from './changes.ts';
@@ -35,7 +36,7 @@ export function addService(
   },
 ): ServiceRecord {
   const { key, service, owner, labels, spec: declared, atMs } = init;
-  const spec = withContents(state, declared);
+  const spec = withContents(state, declared, namespaceOf(service));
   const added: ServiceRecord = {
     key,
     service,
@@ -65,7 +66,7 @@ export function changeService(
   changes: Changes,
 ): void {
   const present = must(service.specs.get(service.generation), 'present spec');
-  const spec = withContents(state, declaredSpec);
+  const spec = withContents(state, declaredSpec, namespaceOf(service.service));
   if (!spec.selfOrganising) service.moves = service.additions = service.awaited = undefined;
   const declared = spec === declaredSpec ? undefined : declaredSpec;
   const change = changeOf(present, spec);

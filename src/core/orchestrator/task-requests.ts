@@ -4,6 +4,7 @@
  */
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
+import { namespaceOfId } from '../base/namespaces.ts';
 import { ok, type Result, refused } from '../base/result.ts';
 import type { RequestRefusal, RunRequest } from '../model/requests.ts';
 import { type DeclaredTask, workOf } from '../model/task.ts';
@@ -131,9 +132,10 @@ function workOfTask(record: ResourceRecord): TaskWork {
 
 function withPresentContents(state: OrchestratorState, run: NewRun): Refusable<NewRun> {
   const { program } = run.work;
-  const missing = missingContents(state, program);
+  const namespace = namespaceOfId(run.id);
+  const missing = missingContents(state, program, namespace);
   if (missing.length > 0) return refuse('conflict', explainMissing(`run ${run.id}`, missing));
-  const complete = withContents(state, program);
+  const complete = withContents(state, program, namespace);
   const { inputs } = run.work.rules;
   if (complete === program && inputs.length === 0) return ok(run);
   const blobs = [...(complete.blobs ?? [])];

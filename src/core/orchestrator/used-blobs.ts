@@ -1,12 +1,12 @@
 /** The blobs that an orchestrator needs: Z3 in docs/adr/0030-artifacts.md. */
-import { type BlobReference, blobOf } from '../model/artifact.ts';
+import { type BlobReference, blobOf, contentsOf } from '../model/artifact.ts';
 import { resultsOfPlaces } from '../tasks/parent-reports.ts';
 import type { OrchestratorState } from './state.ts';
 
 /** Those of its own artifacts and objects. Every replica holds them. */
 export function namedBlobs(state: OrchestratorState): readonly BlobReference[] {
   return [
-    ...state.resourcesOf('Artifact').map(({ spec }) => spec as BlobReference),
+    ...state.resourcesOf('Artifact').map(({ spec }) => contentsOf(spec as BlobReference)),
     ...[...state.objects.all()].map(({ bytes, sha256 }) => ({ sha256, bytes, folder: false })),
   ];
 }

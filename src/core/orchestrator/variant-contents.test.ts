@@ -21,14 +21,14 @@ const SPECS = {
   Secret: { digest: 'd', digests: { username: 'u', password: 'p' }, text: 'sealed' },
 };
 const state = { resource: (kind: string) => ({ spec: Reflect.get(SPECS, kind) }) };
-const received = readSpec(writeSpec(withContents(state, declared)), 2);
+const received = readSpec(writeSpec(withContents(state, declared, 'default')), 2);
 
 test('the refusal of a missing artifact says how to send it', () => {
   expect(explainMissing('service web', ['artifact linux'])).toContain('tendril artifact put');
 });
 
 test('apply misses what any variant names', () => {
-  const missing = missingContents({ resource: () => undefined }, declared);
+  const missing = missingContents({ resource: () => undefined }, declared, 'default');
   expect(missing).toEqual(['secret login', 'artifact binary', 'artifact linux']);
 });
 

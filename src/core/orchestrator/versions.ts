@@ -4,6 +4,7 @@
  */
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
+import { namespaceOf } from '../base/namespaces.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { changeOf } from '../model/spec-change.ts';
 import { writeSpec } from '../model/stored-spec.ts';
@@ -106,7 +107,10 @@ export function returnTo(
   const version = {
     spec,
     // If a config or a secret is gone, the service keeps its contents as values of its own.
-    declared: declared && missingContents(state, declared).length === 0 ? declared : undefined,
+    declared:
+      declared && missingContents(state, declared, namespaceOf(service.service)).length === 0
+        ? declared
+        : undefined,
     cause,
     sameAs,
     atMs,

@@ -13,6 +13,7 @@
  */
 import { assert, must } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
+import { idPrefixOf } from '../base/namespaces.ts';
 import type { ResourceVector } from '../model/summary.ts';
 import type { TaskWork } from '../model/task-messages.ts';
 import type { TaskChanges } from './changes.ts';
@@ -116,8 +117,8 @@ export class TaskQueue {
   /** For a run that no client has requested. */
   newRunId(task: string): string {
     let number = this.#nextRun;
-    while (this.runs.has(`${task}-${number}`)) number += 1;
-    return `${task}-${number}`;
+    while (this.runs.has(`${idPrefixOf(task)}-${number}`)) number += 1;
+    return `${idPrefixOf(task)}-${number}`;
   }
 
   add(added: NewRun, atMs: number, changes: TaskChanges): void {

@@ -1,18 +1,23 @@
-import type { BlobReference } from '../../model/artifact.ts';
 import type { ResourceRecord } from '../../orchestrator/records.ts';
 import type { OrchestratorState } from '../../orchestrator/state.ts';
 import { usersOf } from '../config/rules.ts';
 import { impactOnUsers } from '../impact.ts';
 import type { ResourceKind } from '../kind.ts';
 import { artifactColumns } from './columns.ts';
-import { type ArtifactView, artifactSchema, artifactViewSchema } from './schema.ts';
+import {
+  type ArtifactSpec,
+  type ArtifactView,
+  artifactSchema,
+  artifactViewSchema,
+} from './schema.ts';
 
-export const artifactKind: ResourceKind<BlobReference, ArtifactView> = {
+export const artifactKind: ResourceKind<ArtifactSpec, ArtifactView> = {
   kind: 'Artifact',
   singular: 'artifact',
   plural: 'artifacts',
   short: [],
   permissions: { read: 'objects.read', write: 'objects.write' },
+  isNamespaced: true,
   summary: 'files and folders, such as programs and models, that services find on their nodes',
   schema: artifactSchema,
   viewSchema: artifactViewSchema,
@@ -39,5 +44,5 @@ function artifactView(
 ): ArtifactView {
   const usedBy = usersOf(state, `Artifact/${name}`).map(({ key }) => key);
   // Parsed when it was applied.
-  return { name, labels, createdAtMs, updatedAtMs, usedBy, spec: spec as BlobReference };
+  return { name, labels, createdAtMs, updatedAtMs, usedBy, spec: spec as ArtifactSpec };
 }

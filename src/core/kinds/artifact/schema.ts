@@ -2,13 +2,20 @@
 import * as z from 'zod/mini';
 import { blobReferenceSchema } from '../../model/artifact.ts';
 import { labelsSchema } from '../../model/labels.ts';
-import { API_VERSION, nameSchema } from '../../model/service.ts';
+import { metadataSchema, sharedWithSchema } from '../../model/names.ts';
+import { API_VERSION } from '../../model/service.ts';
+
+const artifactSpecSchema = z.extend(blobReferenceSchema, {
+  /** Other namespaces whose services and tasks may use it. */
+  sharedWith: z.optional(sharedWithSchema),
+});
+export type ArtifactSpec = z.output<typeof artifactSpecSchema>;
 
 export const artifactSchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),
   kind: z.literal('Artifact'),
-  metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
-  spec: blobReferenceSchema,
+  metadata: metadataSchema,
+  spec: artifactSpecSchema,
 });
 
 export const artifactViewSchema = z.strictObject({
@@ -18,6 +25,6 @@ export const artifactViewSchema = z.strictObject({
   updatedAtMs: z.number(),
   /** Services that use it. */
   usedBy: z.array(z.string()),
-  spec: blobReferenceSchema,
+  spec: artifactSpecSchema,
 });
 export type ArtifactView = z.output<typeof artifactViewSchema>;

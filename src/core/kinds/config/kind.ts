@@ -13,6 +13,7 @@ export const configKind: ResourceKind<ConfigSpec, ConfigView> = {
   plural: 'configs',
   short: ['cfg'],
   permissions: { read: 'configs.read', write: 'configs.write' },
+  isNamespaced: true,
   summary: 'named values and texts that services use as environment variables or files',
   schema: configSchema,
   viewSchema: configViewSchema,

@@ -3,8 +3,9 @@ import * as z from 'zod/mini';
 import { limits } from '../../base/limits.ts';
 import { selectorSchema } from '../../formation/selector-schema.ts';
 import { labelsSchema } from '../../model/labels.ts';
+import { metadataSchema } from '../../model/names.ts';
 import { contentsProgressSchema, valueNameSchema } from '../../model/node-contents.ts';
-import { API_VERSION, nameSchema } from '../../model/service.ts';
+import { API_VERSION } from '../../model/service.ts';
 import { explainMisspelt } from '../../model/templates.ts';
 
 /** Which nodes get the values as files. */
@@ -28,7 +29,7 @@ export type ConfigSpec = z.output<typeof configSpecSchema>;
 export const configSchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),
   kind: z.literal('Config'),
-  metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
+  metadata: metadataSchema,
   spec: configSpecSchema.check((context) => {
     for (const [name, text] of Object.entries(context.value.data)) {
       const message = explainMisspelt(text);

@@ -12,6 +12,7 @@ export const queueKind: ResourceKind<QueueSpec, QueueView> = {
   plural: 'queues',
   short: [],
   permissions: { read: 'tasks.read', write: 'tasks.write' },
+  isNamespaced: true,
   summary: 'queues in which tasks wait, each with an order of its own',
   schema: queueSchema,
   viewSchema: queueViewSchema,

@@ -1,8 +1,9 @@
 /** A Queue, in which tasks wait (ADR 0029). */
 import * as z from 'zod/mini';
 import { labelsSchema } from '../../model/labels.ts';
+import { metadataSchema } from '../../model/names.ts';
 import { operationLimitsSchema } from '../../model/operation-limits.ts';
-import { API_VERSION, nameSchema } from '../../model/service.ts';
+import { API_VERSION } from '../../model/service.ts';
 import { QUEUE_ORDERS } from '../../tasks/orders.ts';
 
 const queueSpecSchema = z.strictObject({
@@ -15,7 +16,7 @@ export type QueueSpec = z.output<typeof queueSpecSchema>;
 export const queueSchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),
   kind: z.literal('Queue'),
-  metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
+  metadata: metadataSchema,
   spec: z.prefault(queueSpecSchema, {}),
 });
 

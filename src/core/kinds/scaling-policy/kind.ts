@@ -1,7 +1,9 @@
 import { formatDuration } from '../../base/duration.ts';
+import { namespaceOf } from '../../base/namespaces.ts';
 import type { ResourceRecord } from '../../orchestrator/records.ts';
 import type { ViewContext } from '../../orchestrator/views.ts';
 import type { ResourceKind } from '../kind.ts';
+import { withRelativeNames } from '../references.ts';
 import { scalingPolicyColumns } from './columns.ts';
 import {
   type ScalingPolicySpec,
@@ -18,6 +20,7 @@ export const scalingPolicyKind: ResourceKind<ScalingPolicySpec, ScalingPolicyVie
   plural: 'scalingpolicies',
   short: ['scaling'],
   permissions: { read: 'topologies.read', write: 'topologies.write' },
+  isNamespaced: true,
   summary: 'clusters that get more or fewer free nodes as their load demands',
   schema: scalingPolicySchema,
   viewSchema: scalingPolicyViewSchema,
@@ -56,7 +59,7 @@ function scalingPolicyView(
           message: last.steps[0]?.message ?? '',
         }
       : null,
-    spec: writtenPolicy(spec),
+    spec: withRelativeNames('ScalingPolicy', writtenPolicy(spec), namespaceOf(name)),
   };
 }
 

@@ -5,8 +5,9 @@ import { limits } from '../../base/limits.ts';
 import { parseSelector } from '../../formation/selector.ts';
 import { percentSchema, quantity } from '../../model/fields.ts';
 import { labelsSchema } from '../../model/labels.ts';
+import { metadataSchema } from '../../model/names.ts';
 import { OPERATION_STATES } from '../../model/operation.ts';
-import { API_VERSION, nameSchema } from '../../model/service.ts';
+import { API_VERSION } from '../../model/service.ts';
 
 /** The resources whose load decides. */
 export const LOAD_RESOURCES = ['cpu', 'memory'] as const;
@@ -74,7 +75,7 @@ export type ScalingPolicySpec = z.output<typeof scalingPolicySpecSchema>;
 export const scalingPolicySchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),
   kind: z.literal('ScalingPolicy'),
-  metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
+  metadata: metadataSchema,
   spec: scalingPolicySpecSchema,
 });
 

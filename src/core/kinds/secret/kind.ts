@@ -21,6 +21,7 @@ export const secretKind: ResourceKind<SecretSpec, SecretView, SealedSecretSpec> 
   plural: 'secrets',
   short: [],
   permissions: { read: 'secrets.read', write: 'secrets.write' },
+  isNamespaced: true,
   summary: 'passwords, keys and logins, which only the instances of services can read',
   schema: secretSchema,
   viewSchema: secretViewSchema,

@@ -2,8 +2,9 @@
 import * as z from 'zod/mini';
 import { limits } from '../../base/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
+import { metadataSchema } from '../../model/names.ts';
 import { contentsProgressSchema, valueNameSchema } from '../../model/node-contents.ts';
-import { API_VERSION, nameSchema } from '../../model/service.ts';
+import { API_VERSION } from '../../model/service.ts';
 import { nodesSchema } from '../config/schema.ts';
 
 /** The messages must not quote a value. */
@@ -36,7 +37,7 @@ export type SecretSpec = z.output<typeof secretSpecSchema>;
 export const secretSchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),
   kind: z.literal('Secret'),
-  metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
+  metadata: metadataSchema,
   spec: secretSpecSchema,
 });
 

@@ -1,6 +1,8 @@
 /**
  * Services: what a user wants to run. Their rules are the orchestrator's own (core/orchestrator).
  */
+
+import { namespaceOf } from '../../base/namespaces.ts';
 import { type ServiceSpec, serviceSchema } from '../../model/service.ts';
 import { type ServiceView, serviceViewSchema } from '../../model/views.ts';
 import { withContents } from '../../orchestrator/contents.ts';
@@ -16,6 +18,7 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
   plural: 'services',
   short: ['svc'],
   permissions: { read: 'services.read', write: 'services.write' },
+  isNamespaced: true,
   summary: 'a program that runs in one or more instances',
   schema: serviceSchema,
   viewSchema: serviceViewSchema,
@@ -30,7 +33,7 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
   },
   impact({ name, spec }, { state }) {
     const service = state.services.get(name);
-    return service ? impactOnService(service, withContents(state, spec)) : [];
+    return service ? impactOnService(service, withContents(state, spec, namespaceOf(name))) : [];
   },
   warning(declaration, context) {
     const isUpdate = serviceKind

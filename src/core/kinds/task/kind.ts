@@ -1,8 +1,10 @@
+import { namespaceOf } from '../../base/namespaces.ts';
 import type { DeclaredTask } from '../../model/task.ts';
 import type { ResourceRecord } from '../../orchestrator/records.ts';
 import type { OrchestratorState } from '../../orchestrator/state.ts';
 import { runView } from '../../tasks/run-views.ts';
 import type { ResourceKind } from '../kind.ts';
+import { withRelativeNames } from '../references.ts';
 import { taskColumns } from './columns.ts';
 import { type TaskView, taskSchema, taskViewSchema } from './schema.ts';
 
@@ -14,6 +16,7 @@ export const taskKind: ResourceKind<DeclaredTask, TaskView> = {
   plural: 'tasks',
   short: [],
   permissions: { read: 'tasks.read', write: 'tasks.write' },
+  isNamespaced: true,
   summary: 'programs that run to their end: on request, at certain times, or after others',
   schema: taskSchema,
   viewSchema: taskViewSchema,
@@ -40,6 +43,7 @@ function taskView(
   return {
     ...{ name, labels, createdAtMs, updatedAtMs },
     lastRun: last ? { id: last.id, state: last.state, createdAtMs: last.createdAtMs } : null,
-    spec: spec as DeclaredTask, // parsed when it was applied
+    // Parsed when it was applied.
+    spec: withRelativeNames(KIND, spec as DeclaredTask, namespaceOf(name)),
   };
 }

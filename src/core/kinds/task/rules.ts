@@ -1,6 +1,7 @@
 /** What applying and deleting a Task do to the state. Neither changes its runs. */
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits.ts';
+import { namespaceOf } from '../../base/namespaces.ts';
 import { ok, refused } from '../../base/result.ts';
 import type { DeclaredTask } from '../../model/task.ts';
 import { explainMissing, missingContents } from '../../orchestrator/contents.ts';
@@ -18,7 +19,7 @@ export const taskRules: ResourceRules<DeclaredTask> = {
       const what = `${limits.tasks} tasks in one orchestrator`;
       return refused({ code: 'limit_reached', what, details: [] });
     }
-    const missing = missingContents(state, spec);
+    const missing = missingContents(state, spec, namespaceOf(name));
     if (missing.length > 0) {
       const what = explainMissing(`task ${name}`, missing);
       return refused({ code: 'conflict', what, details: [] });

@@ -2,13 +2,14 @@
 import * as z from 'zod/mini';
 import { checkSelect } from '../../formation/selector-schema.ts';
 import { labelsSchema } from '../../model/labels.ts';
-import { API_VERSION, nameSchema } from '../../model/service.ts';
+import { metadataSchema } from '../../model/names.ts';
+import { API_VERSION } from '../../model/service.ts';
 import { checkProgram, declaredTaskSchema, TASK_STATES } from '../../model/task.ts';
 
 export const taskSchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),
   kind: z.literal('Task'),
-  metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
+  metadata: metadataSchema,
   spec: declaredTaskSchema.check(checkSelect, checkProgram),
 });
 

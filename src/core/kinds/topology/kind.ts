@@ -12,6 +12,7 @@ export const topologyKind: ResourceKind<TopologySpec, TopologyView> = {
   plural: 'topologies',
   short: ['topo'],
   permissions: { read: 'topologies.read', write: 'topologies.write' },
+  isNamespaced: true,
   summary: 'regions with clusters that are formed from free nodes',
   schema: topologySchema,
   viewSchema: topologyViewSchema,

@@ -2,13 +2,14 @@
 import * as z from 'zod/mini';
 import { parseSelector } from '../../formation/selector.ts';
 import { labelsSchema } from '../../model/labels.ts';
-import { API_VERSION, nameSchema } from '../../model/service.ts';
+import { metadataSchema } from '../../model/names.ts';
+import { API_VERSION } from '../../model/service.ts';
 import { clustersOf, topologySpecSchema } from '../../model/topology.ts';
 
 export const topologySchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),
   kind: z.literal('Topology'),
-  metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
+  metadata: metadataSchema,
   spec: topologySpecSchema.check((context) => {
     for (const { cluster, region, spec } of clustersOf(context.value)) {
       const selector = parseSelector(spec.select ?? '');

@@ -1,0 +1,65 @@
+/**
+ * The scope of each thing that belongs to a namespace. It follows from the name or the id alone. So
+ * it is the same for a record and its view, and it is still known after the thing is gone.
+ */
+import { levelOf, splitLevel } from '../base/ids.ts';
+import { namespaceOf, namespaceOfId, namespaceOfKey } from '../base/namespaces.ts';
+import { ABOVE } from '../model/connections.ts';
+import type { Scope } from './principal.ts';
+
+const OF_PARENT = 'parent:';
+
+/**
+ * `name`: the full name of a resource of a kind with namespaces. For a service, the `key` of its
+ * record or the `name` of its view, such as `db.shop` or `parent:shop_db-3`.
+ */
+export function scopeOfName(name: string): Scope {
+  if (!name.startsWith(OF_PARENT)) return { namespace: namespaceOf(name), level: 0 };
+  const { level, namespace } = scopeOfInstance(name.slice(OF_PARENT.length));
+  return { namespace, level: level + 1 };
+}
+
+export function scopeOfInstance(id: string): Scope {
+  return { namespace: namespaceOfId(id), level: levelOf(id) };
+}
+
+/** In a cluster, an attempt of the parent is a run. So each level adds `.PART.ATTEMPT`. */
+export function scopeOfRun(id: string): Scope {
+  return { namespace: namespaceOfId(id), level: Math.ceil(levelOf(id) / 2) };
+}
+
+/** `key`: of an object, or a pattern of keys. */
+export function scopeOfObject(key: string): Scope {
+  const { level, name } = splitLevel(namespaceOfKey(key));
+  return { namespace: name, level };
+}
+
+/** `volume`: such as `db.shop/data`, or only its owner. */
+export function scopeOfVolume(volume: string): Scope {
+  const { level, name } = splitLevel(volume.split('/', 1)[0] ?? '');
+  return { namespace: namespaceOf(name), level };
+}
+
+/** An event of a published port names its service with `../` for each level. */
+function scopeOfPublished(service: string): Scope {
+  const parts = service.split(ABOVE);
+  const { level, namespace } = scopeOfName(parts.at(-1) ?? '');
+  return { namespace, level: level + parts.length - 1 };
+}
+
+const SCOPE_OF_SUBJECT: ReadonlyMap<string, (name: string) => Scope> = new Map([
+  ['service', scopeOfPublished],
+  ['instance', scopeOfInstance],
+  ['run', scopeOfRun],
+  ['volume', scopeOfVolume],
+  ['namespace', (namespace) => ({ namespace, level: 0 })],
+  ...['artifact', 'config', 'queue', 'scalingpolicy', 'secret', 'task', 'topology'].map(
+    (kind) => [kind, scopeOfName] as const,
+  ),
+]);
+
+/** Null: the event is about the system, such as a node. */
+export function scopeOfEvent({ subject }: { readonly subject: string }): Scope | null {
+  const [kind = '', ...name] = subject.split('/');
+  return SCOPE_OF_SUBJECT.get(kind)?.(name.join('/')) ?? null;
+}

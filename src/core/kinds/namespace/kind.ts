@@ -1,0 +1,53 @@
+import { DEFAULT_NAMESPACE } from '../../base/namespaces.ts';
+import type { ResourceRecord } from '../../orchestrator/records.ts';
+import type { OrchestratorState } from '../../orchestrator/state.ts';
+import type { ResourceKind } from '../kind.ts';
+import { namespaceColumns } from './columns.ts';
+import { findNamespace, servicesIn } from './rules.ts';
+import {
+  type NamespaceSpec,
+  type NamespaceView,
+  namespaceSchema,
+  namespaceViewSchema,
+} from './schema.ts';
+
+const KIND = 'Namespace';
+
+export const namespaceKind: ResourceKind<NamespaceSpec, NamespaceView> = {
+  kind: KIND,
+  singular: 'namespace',
+  plural: 'namespaces',
+  short: ['ns'],
+  permissions: { read: 'nodes.read', write: 'namespaces.write' },
+  summary: 'the resources of one team, with names of their own',
+  schema: namespaceSchema,
+  viewSchema: namespaceViewSchema,
+  columns: namespaceColumns,
+  applyRequest: ({ labels, name, spec }) => ({
+    type: 'applyResource',
+    kind: KIND,
+    name,
+    labels,
+    spec,
+  }),
+  deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
+  views(context) {
+    const declared = context.state.resourcesOf(KIND).map(({ name }) => name);
+    const names = new Set([DEFAULT_NAMESPACE, ...declared]);
+    return [...names].flatMap((name) => namespaceKind.view(name, context) ?? []);
+  },
+  view(name, { state }) {
+    const record = findNamespace(state, name);
+    return record ? namespaceView(record, state) : null;
+  },
+  impact: () => [],
+};
+
+function namespaceView(
+  { createdAtMs, labels, name, spec, updatedAtMs }: ResourceRecord,
+  state: OrchestratorState,
+): NamespaceView {
+  const services = servicesIn(state, name).length;
+  // Parsed when it was applied.
+  return { name, labels, createdAtMs, updatedAtMs, services, spec: spec as NamespaceSpec };
+}

@@ -1,0 +1,89 @@
+/**
+ * Applies and deletes namespaces.
+ *
+ *  NS3. The namespace of everything that is declared here exists. `default` always exists.
+ */
+
+import type { Scope } from '../../access/principal.ts';
+import { scopeOfObject, scopeOfRun, scopeOfVolume } from '../../access/scopes.ts';
+import { isEqual } from '../../base/equal.ts';
+import { limits } from '../../base/limits.ts';
+import { DEFAULT_NAMESPACE, namespaceOf, shortKey, shortName } from '../../base/namespaces.ts';
+import { ok } from '../../base/result.ts';
+import type { ResourceRecord, ServiceRecord } from '../../orchestrator/records.ts';
+import { refuseRequest } from '../../orchestrator/request-handler.ts';
+import type { OrchestratorState } from '../../orchestrator/state.ts';
+import type { ResourceRules } from '../kind.ts';
+import { REFERENCE_FIELDS } from '../references.ts';
+import { DEFAULT_NAMESPACE_SPEC, type NamespaceSpec } from './schema.ts';
+
+const KIND = 'Namespace';
+/** How many of its resources the refusal to delete a namespace names. */
+const NAMED = 5;
+
+export const namespaceRules: ResourceRules<NamespaceSpec> = {
+  apply(state, { labels, name, spec }, atMs, changes) {
+    const present = findNamespace(state, name);
+    if (present && isEqual(present.spec, spec) && isEqual(present.labels, labels))
+      return ok({ effect: 'unchanged', name });
+    if (!present && state.resourcesOf(KIND).length >= limits.namespaces)
+      return refuseRequest('limit_reached', `${limits.namespaces} namespaces in one orchestrator`);
+    const createdAtMs = present?.createdAtMs ?? atMs;
+    state.putResource({ kind: KIND, name, labels, spec, createdAtMs, updatedAtMs: atMs });
+    changes.changedResources.add(`${KIND}/${name}`);
+    changes.event(`namespace/${name}`, present ? 'changed' : 'created');
+    return ok({ effect: present ? 'changed' : 'created', name });
+  },
+
+  delete(state, name, _atMs, changes) {
+    if (name === DEFAULT_NAMESPACE)
+      return refuseRequest('conflict', 'the namespace default always exists');
+    if (!state.resource(KIND, name)) return refuseRequest('not_found', `namespace ${name}`);
+    const members = membersOf(state, name);
+    if (members.length > 0) {
+      const more = members.length > NAMED ? [`${members.length - NAMED} more`] : [];
+      const listed = [...members.slice(0, NAMED), ...more].join(', ');
+      return refuseRequest('namespace_not_empty', `${name} has ${listed}`);
+    }
+    state.removeResource(KIND, name);
+    changes.changedResources.add(`${KIND}/${name}`);
+    changes.event(`namespace/${name}`, 'is gone');
+    return ok({ effect: 'deleted', name });
+  },
+};
+
+export function findNamespace(state: OrchestratorState, name: string): ResourceRecord | undefined {
+  const declared = state.resource(KIND, name);
+  if (declared || name !== DEFAULT_NAMESPACE) return declared;
+  const { createdAtMs } = state;
+  const spec = DEFAULT_NAMESPACE_SPEC;
+  return { kind: KIND, name, labels: {}, spec, createdAtMs, updatedAtMs: createdAtMs };
+}
+
+/** Without those that the parent has placed here. */
+export function servicesIn(state: OrchestratorState, namespace: string): ServiceRecord[] {
+  return [...state.services.values()].filter(
+    ({ key, owner }) => owner === 'user' && namespaceOf(key) === namespace,
+  );
+}
+
+/** What is in the namespace, such as `service web`. */
+function membersOf(state: OrchestratorState, namespace: string): string[] {
+  const isInside = (scope: Scope) => scope.level === 0 && scope.namespace === namespace;
+  const resources = Object.keys(REFERENCE_FIELDS).flatMap((kind) => state.resourcesOf(kind));
+  return [
+    ...servicesIn(state, namespace).map(({ key }) => `service ${shortName(key)}`),
+    ...resources
+      .filter(({ name }) => namespaceOf(name) === namespace)
+      .map(({ kind, name }) => `${kind.toLowerCase()} ${shortName(name)}`),
+    ...[...state.tasks.runs.values()]
+      .filter(({ endedAtMs, id }) => endedAtMs === undefined && isInside(scopeOfRun(id)))
+      .map(({ id }) => `run ${id}`),
+    ...[...state.volumes.all()]
+      .filter(({ owner }) => isInside(scopeOfVolume(owner)))
+      .flatMap(({ names, owner }) => names.map((name) => `volume ${shortName(owner)}/${name}`)),
+    ...[...state.objects.all()]
+      .filter(({ key }) => isInside(scopeOfObject(key)))
+      .map(({ key }) => `object ${shortKey(key)}`),
+  ];
+}

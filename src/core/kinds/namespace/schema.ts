@@ -1,0 +1,29 @@
+/** A Namespace: the resources of one team (ADR 0041). */
+import * as z from 'zod/mini';
+import { labelsSchema } from '../../model/labels.ts';
+import { namespaceNameSchema } from '../../model/names.ts';
+import { API_VERSION } from '../../model/service.ts';
+
+const namespaceSpecSchema = z.strictObject({});
+export type NamespaceSpec = z.output<typeof namespaceSpecSchema>;
+
+export const namespaceSchema = z.strictObject({
+  apiVersion: z.literal(API_VERSION),
+  kind: z.literal('Namespace'),
+  metadata: z.strictObject({ name: namespaceNameSchema, labels: z._default(labelsSchema, {}) }),
+  spec: z.prefault(namespaceSpecSchema, {}),
+});
+
+/** The spec of `default` until a user applies another one. */
+export const DEFAULT_NAMESPACE_SPEC: NamespaceSpec = namespaceSpecSchema.parse({});
+
+export const namespaceViewSchema = z.strictObject({
+  name: z.string(),
+  labels: labelsSchema,
+  createdAtMs: z.number(),
+  updatedAtMs: z.number(),
+  /** How many services are declared in it. */
+  services: z.int(),
+  spec: namespaceSpecSchema,
+});
+export type NamespaceView = z.output<typeof namespaceViewSchema>;

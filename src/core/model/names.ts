@@ -1,0 +1,47 @@
+/** Schemas of names that have a namespace (ADR 0041). */
+import * as z from 'zod/mini';
+import { NAME_HINT } from '../base/ids.ts';
+import { limits } from '../base/limits.ts';
+import {
+  FULL_NAME_PATTERN,
+  fullName,
+  NAMESPACE_HINT,
+  NAMESPACE_PATTERN,
+} from '../base/namespaces.ts';
+import { labelsSchema } from './labels.ts';
+
+export const namespaceNameSchema = z
+  .string()
+  .check(z.regex(NAMESPACE_PATTERN, `a namespace has ${NAMESPACE_HINT}`));
+
+/** `db` or `db.shop`. A field of a spec with this schema belongs into kinds/references.ts. */
+export const fullNameSchema = z
+  .string()
+  .check(z.regex(FULL_NAME_PATTERN, `a name has ${NAME_HINT}`));
+z.globalRegistry.add(fullNameSchema, { description: `NAME or NAME.NAMESPACE: ${NAME_HINT}` });
+
+/** The other namespaces that may use a service, an artifact or an object. */
+export const sharedWithSchema = z.array(namespaceNameSchema).check(z.maxLength(limits.sharedWith));
+
+/** Of a resource in a namespace. */
+export const metadataSchema = z
+  .strictObject({
+    name: fullNameSchema,
+    namespace: z.optional(namespaceNameSchema),
+    labels: z._default(labelsSchema, {}),
+  })
+  .check(
+    z.refine(
+      ({ name, namespace }) =>
+        namespace === undefined || [undefined, namespace].includes(name.split('.')[1]),
+      { path: ['namespace'], error: 'the name ends with another namespace' },
+    ),
+  );
+
+/** `fallback`: the namespace if the manifest names none. */
+export function fullNameOf(
+  { name, namespace }: { readonly name: string; readonly namespace?: string | undefined },
+  fallback: string,
+): string {
+  return fullName(name, namespace ?? fallback);
+}

@@ -1,0 +1,13 @@
+/**
+ * Who may use a service, an artifact or an object (ADR 0041).
+ *
+ *  NS4. Another namespace can use it only while its owner lists that namespace in `sharedWith`.
+ */
+interface Shared {
+  readonly sharedWith?: readonly string[] | undefined;
+}
+
+/** `owner`, `user`: namespaces. */
+export function mayUse(user: string, owner: string, shared: Shared | undefined): boolean {
+  return user === owner || shared?.sharedWith?.includes(user) === true;
+}
