@@ -41,11 +41,12 @@ export function isBeforeToken({ access }: FastifyContextConfig): boolean {
 export function authenticateUser(
   backend: Pick<Backend, 'authenticate'>,
   authorization: string | undefined,
+  address?: string,
 ): Principal {
   const tokenText = bearerToken(authorization);
   if (tokenText === undefined)
     throw new CodedError('unauthenticated', 'expected a header "Authorization: Bearer TOKEN"');
-  const authenticated = backend.authenticate(tokenText);
+  const authenticated = backend.authenticate(tokenText, address);
   if (!authenticated.ok && authenticated.error.code === 'token_malformed')
     throw new CodedError(
       'unauthenticated',

@@ -66,6 +66,7 @@ import { topRoute } from './routes/top.ts';
 import { upgradeRoutes } from './routes/upgrades.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 import { watchRoutes } from './routes/watching.ts';
+import { whoamiRoute } from './routes/whoami.ts';
 import { OpenStreams } from './streams.ts';
 
 export interface ApiServer {
@@ -178,6 +179,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
   nodeConnectionRoutes(routes, context);
   poolRoutes(routes, context);
   tokenRoutes(routes, context);
+  whoamiRoute(routes);
   volumeRoutes(routes, context);
   watchRoutes(routes, context);
   decisionRoutes(routes, context);
@@ -231,9 +233,10 @@ function addHooks(
     request.principal = ANONYMOUS;
     if (isBeforeToken(config)) return;
     const isParent = isTrusted(request.raw);
+    const { authorization } = request.headers;
     request.principal = isParent
       ? principalFromParent(request.headers)
-      : authenticateUser(context.backend, request.headers.authorization);
+      : authenticateUser(context.backend, authorization, context.addressOf?.(request.raw));
     const { permission = 'any' } = config;
     if (permission !== 'any') checkPermission(request.principal, permission);
     const replicas = isParent ? [] : (context.replicaUrls?.() ?? []);

@@ -4,7 +4,7 @@
  */
 
 import type { Duplex, Readable } from 'node:stream';
-import type { Principal } from '../core/access/principal.ts';
+import type { Identity, Principal } from '../core/access/principal.ts';
 import type { Result } from '../core/base/result.ts';
 import type { PoolNode } from '../core/formation/pool.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
@@ -126,8 +126,12 @@ export interface Backend {
    * with a CodedError.
    */
   dialChild(child: string): Promise<Duplex>;
-  /** The user behind a bearer token. */
-  authenticate(tokenText: string): Result<Principal, RequestRefusal>;
+  /** The user behind a bearer token. `address`: of the client, if this counts as a use. */
+  authenticate(tokenText: string, address?: string): Result<Principal, RequestRefusal>;
+  /** The rights of a user at this orchestrator. An unknown user has none. */
+  principalOf(identity: Identity): Principal;
+  /** Null: the request hands out or takes away no right that the principal lacks. */
+  refuseEscalation(principal: Principal, request: ClientRequest): RequestRefusal | null;
   /** Prometheus text format. */
   metrics(): Promise<string>;
 }

@@ -195,10 +195,21 @@ export async function submit(
   request: FastifyRequest,
   write: ClientRequest,
 ): Promise<RequestOutcome> {
+  checkEscalation(context, request, write);
   const sender = senderOf(context, request);
   const outcome = await context.backend.submit(write, idempotencyKey(request), sender);
   if (!outcome.ok) throw refusalError(outcome.error);
   return { effect: outcome.value.effect, name: outcome.value.name };
+}
+
+/** Throws `forbidden`. */
+export function checkEscalation(
+  { backend }: RouteContext,
+  { principal }: FastifyRequest,
+  write: ClientRequest,
+): void {
+  const refusal = backend.refuseEscalation(principal, write);
+  if (refusal) throw refusalError(refusal);
 }
 
 /** Throws `invalid_request`. */

@@ -1,9 +1,9 @@
 /** Answers the reads and writes of the API from a running orchestrator. */
 
 import type { Duplex, Readable } from 'node:stream';
-import { type Principal, principalOfRole } from '../core/access/principal.ts';
+import type { Identity, Principal } from '../core/access/principal.ts';
 import { must } from '../core/base/assert.ts';
-import { ok, type Result, refused } from '../core/base/result.ts';
+import type { Result } from '../core/base/result.ts';
 import type { PoolNode } from '../core/formation/pool.ts';
 import type { Impact } from '../core/kinds/impact.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
@@ -13,7 +13,6 @@ import { isConnected } from '../core/model/child-state.ts';
 import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { versionOf } from '../core/model/features.ts';
-import type { TokenRecord } from '../core/model/membership.ts';
 import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { OperationView } from '../core/model/operation.ts';
 import type { ReadingSubject, ReadingsView } from '../core/model/readings-view.ts';
@@ -22,7 +21,6 @@ import type { GroupView } from '../core/model/replicas.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { RunSelection, RunView } from '../core/model/run-view.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/self-organising.ts';
-import type { UserRole } from '../core/model/token.ts';
 import type {
   ChildView,
   ChosenInstance,
@@ -39,13 +37,14 @@ import type {
 import { operationView } from '../core/orchestrator/operation-view.ts';
 import { serviceView, versionViews } from '../core/orchestrator/service-views.ts';
 import { waitingRunView } from '../core/orchestrator/task-places.ts';
-import { childView, instanceView, tokenViews } from '../core/orchestrator/views.ts';
+import { childView, instanceView } from '../core/orchestrator/views.ts';
 import { volumeViews } from '../core/orchestrator/volume-requests.ts';
 import { runViews } from '../core/tasks/run-views.ts';
 import { chooseDestination } from '../core/users/choose-destination.ts';
 import type { PolicyModule } from '../ports/policy-module.ts';
 import type { LogQuery } from '../ports/runtime.ts';
 import { locateUser, type UserPositions } from '../ports/user-positions.ts';
+import { Authenticator } from './authenticator.ts';
 import { InstanceOutputs, type InstanceOutputsComponents } from './instance-outputs.ts';
 import type { ChangedView } from './orchestrator-driver.ts';
 import { RequestChecker, type RequestCheckerComponents } from './request-checker.ts';
@@ -56,11 +55,6 @@ export interface BackendComponents
   extends Omit<RequestCheckerComponents, 'children'>,
     InstanceOutputsComponents,
     VolumeDeletionComponents {
-  readonly checkToken: (
-    text: string,
-    find: (id: string) => TokenRecord | undefined,
-    nowMs: number,
-  ) => Result<{ readonly id: string; readonly role: UserRole }, RequestRefusal>;
   readonly metrics: () => Promise<string>;
   /** Null if the operator gave no file. */
   readonly positions: UserPositions | null;
@@ -82,12 +76,14 @@ export class OrchestratorBackend {
   readonly #components: BackendComponents;
   readonly #init: BackendInit;
   readonly #checker: RequestChecker;
+  readonly #authenticator: Authenticator;
   readonly #runEnds: RunEnds;
   readonly #outputs: InstanceOutputs;
 
   constructor(components: BackendComponents, init: BackendInit) {
     this.#components = components;
     this.#init = init;
+    this.#authenticator = new Authenticator(components);
     this.#runEnds = new RunEnds(components.driver);
     this.#outputs = new InstanceOutputs(
       { ...components, dialChild: (child) => this.dialChild(child) },
@@ -279,7 +275,7 @@ export class OrchestratorBackend {
   }
 
   tokens(): readonly TokenView[] {
-    return tokenViews(this.#state);
+    return this.#authenticator.tokens();
   }
 
   volumes(): readonly VolumeView[] {
@@ -364,16 +360,16 @@ export class OrchestratorBackend {
     return this.#components.dialChild(child);
   }
 
-  authenticate(tokenText: string): Result<Principal, RequestRefusal> {
-    const { checkToken, clock, driver } = this.#components;
-    const answer = checkToken(tokenText, (id) => this.#state.tokens.get(id), clock.nowMs());
-    if (answer.ok) return ok(principalOfRole(`token ${answer.value.id}`, answer.value.role));
-    if (answer.error.code !== 'token_unknown' || driver.core.isInformed) return answer;
-    return refused({
-      code: 'no_quorum',
-      what: 'this replica has not heard of a leader since it was started',
-      details: [],
-    });
+  authenticate(tokenText: string, address?: string): Result<Principal, RequestRefusal> {
+    return this.#authenticator.authenticate(tokenText, address);
+  }
+
+  principalOf(identity: Identity): Principal {
+    return this.#authenticator.principalOf(identity);
+  }
+
+  refuseEscalation(principal: Principal, request: ClientRequest): RequestRefusal | null {
+    return this.#authenticator.refuseEscalation(principal, request);
   }
 
   metrics(): Promise<string> {

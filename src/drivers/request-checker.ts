@@ -10,6 +10,7 @@ import type { SecretCipher } from '../core/model/secrets.ts';
 import type { ServiceSpec } from '../core/model/service.ts';
 import type { DeclaredTask, TaskSchedule } from '../core/model/task.ts';
 import type { ChildView } from '../core/model/views.ts';
+import { refuseLastAdministrator } from '../core/orchestrator/administrators.ts';
 import { clustersWithOwnServices } from '../core/orchestrator/child-formations.ts';
 import { stateOf } from '../core/orchestrator/views.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -60,6 +61,10 @@ export class RequestChecker {
       return this.#checkOwnServices(request.name);
     if (request.type === 'dissolveTopology' && !request.isForced)
       return this.#checkOwnServices(request.name);
+    if (request.type === 'revokeToken') {
+      const { clock, driver } = this.#components;
+      return refuseLastAdministrator(driver.core.state, { token: request.id }, clock.nowMs());
+    }
     if (request.type === 'wakeService') return this.#limitStarts(request.name);
     // One of several replicas can be removed, even the leader: it hands over first.
     const isAlone = this.#components.driver.core.state.replicas.size <= 1;

@@ -2,7 +2,6 @@
 import { Readable } from 'node:stream';
 import { scheduleProblem } from '../adapters/cron/schedule-problem.ts';
 import type { UplinkCounters } from '../adapters/mqtt/payload.ts';
-import { authenticate } from '../adapters/tls/token-secret.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import type { ChildStreams } from '../drivers/child-streams.ts';
 import { OrchestratorBackend } from '../drivers/orchestrator-backend.ts';
@@ -70,7 +69,6 @@ export function createBackend(
         child === localNode?.name
           ? localNode.removeVolume(owner, name)
           : deleteChildVolume({ clock, dial: (at) => backend.dialChild(at) }, child, owner, name),
-      checkToken: authenticate,
       cipher: () => identity.cipher,
       metrics: async () => {
         const { createMetrics } = await import('./metrics.ts'); // few orchestrators are scraped

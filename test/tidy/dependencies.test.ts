@@ -47,6 +47,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'core/connections': core('base', 'model'),
   'core/kinds': core('access', 'base', 'formation', 'model', 'orchestrator', 'tasks'),
   'core/orchestrator': core(
+    'access',
     'artifacts',
     'audit',
     'base',

@@ -1,4 +1,3 @@
-import { X509Certificate } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -9,7 +8,6 @@ import { makeCertificateRequest, makeKey } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';
 import { certificateFingerprint, keyFingerprint } from './fingerprint.ts';
 import { type JoinInput, joinParent, renewAtParent } from './join-client.ts';
-import { authenticate } from './token-secret.ts';
 
 describe('joining', () => {
   let site: TlsSite;
@@ -296,37 +294,6 @@ describe('calls', () => {
       trust: { caPem: site.authority.caPem },
     });
     await expect(request).rejects.toMatchObject({ code: 'clock_skew' });
-    await site.close();
-  });
-});
-
-describe('user tokens', () => {
-  it('give access to the API with their role; other tokens do not', async () => {
-    const site = await TlsSite.open();
-    const check = (text: string) => authenticate(text, (id) => site.tokens.get(id), 1_000);
-    expect(check(site.token({ role: 'admin' }))).toMatchObject({
-      ok: true,
-      value: { role: 'admin' },
-    });
-    expect(check(site.token({ role: 'viewer', usesLeft: null }))).toMatchObject({
-      ok: true,
-      value: { role: 'viewer' },
-    });
-    expect(check(site.token({ role: 'worker' }))).toMatchObject({
-      ok: false,
-      error: { code: 'forbidden' },
-    });
-    expect(check(site.token({ role: 'admin', expiresAtMs: 1_000 }))).toMatchObject({
-      ok: false,
-      error: { code: 'token_expired' },
-    });
-    expect(check('tdl1.x')).toMatchObject({ ok: false, error: { code: 'token_malformed' } });
-    const token = site.token({ role: 'admin' });
-    expect(check(`${token.slice(0, -1)}${token.endsWith('A') ? 'E' : 'A'}`)).toMatchObject({
-      ok: false,
-      error: { code: 'token_unknown' },
-    });
-    expect(new X509Certificate(site.authority.caPem).ca).toBe(true);
     await site.close();
   });
 });

@@ -15,7 +15,7 @@ import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
 import type { ServiceSpec } from '../../core/model/service.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
 import { checkPermission } from '../access.ts';
-import { type Api, idempotencyKey, type RouteContext } from '../context.ts';
+import { type Api, checkEscalation, idempotencyKey, type RouteContext } from '../context.ts';
 import { errorBody, refusalError } from '../errors.ts';
 import {
   type ApplyResult,
@@ -46,6 +46,8 @@ export function applyRoutes(api: Api, context: RouteContext): void {
       const resources = readResources(request.body.resources);
       for (const resource of resources)
         checkPermission(request.principal, ofResource(resource).permissions.write);
+      for (const { kind, metadata, spec } of resources)
+        checkEscalation(context, request, { type: 'applyResource', kind, ...metadata, spec });
       if (request.query.dryRun)
         return { items: resources.map((resource) => difference(context, resource)) };
       const key = idempotencyKey(request);

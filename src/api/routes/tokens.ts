@@ -1,6 +1,15 @@
-/** Tokens for users, and for machines that join. */
+/**
+ * Tokens for users, and for machines that join. src/core/orchestrator/escalation.ts decides who may
+ * create and revoke which token.
+ */
+import type * as z from 'zod/mini';
+import { isAllowed, ownUserOf, type Principal } from '../../core/access/principal.ts';
+import { formatDuration } from '../../core/base/duration.ts';
+import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import type { TokenView } from '../../core/model/views.ts';
 import { type Api, type RouteContext, submit } from '../context.ts';
+import { invalid } from '../errors.ts';
 import {
   createdTokenSchema,
   createTokenBodySchema,
@@ -13,6 +22,9 @@ const tags = ['tokens'];
 
 /** Short, because such a token may remain in a shell history or in an environment. */
 const JOIN_TTL_MS = 24 * 3_600_000;
+const USER_TTL_MS = 90 * 86_400_000;
+
+type TokenBody = z.output<typeof createTokenBodySchema>;
 
 export function tokenRoutes(api: Api, context: RouteContext): void {
   api.get(
@@ -20,13 +32,15 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
     {
       schema: {
         operationId: 'listTokens',
-        summary: 'Lists all tokens, without their secrets',
+        summary: 'Lists the tokens that the caller may see, the last used first',
         tags,
         response: { 200: tokenListSchema },
       },
-      config: { permission: 'system.read' },
+      config: { permission: 'any' },
     },
-    () => ({ items: [...context.backend.tokens()] }),
+    ({ principal }) => ({
+      items: context.backend.tokens().filter((token) => maySee(principal, token)),
+    }),
   );
 
   api.post(
@@ -36,35 +50,25 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
         operationId: 'createToken',
         summary: 'Creates a token, which cannot be read again',
         description:
-          'By default, a token for joining is valid for one machine and 24 hours. Tokens of users are valid until they are revoked.',
+          'By default, a token for joining is valid for one machine and 24 hours. A token of a user is valid for 90 days. Tokens with the roles admin and viewer are valid until they are revoked.',
         tags,
         body: createTokenBodySchema,
         response: { 200: createdTokenSchema },
       },
-      config: { permission: 'users.write', errors: ['conflict', 'limit_reached'] },
+      config: { permission: 'any', errors: ['conflict', 'limit_reached', 'not_found'] },
     },
     async (request) => {
-      const { role } = request.body;
-      const isForJoining = role !== 'admin' && role !== 'viewer';
-      const { ttl = isForJoining ? JOIN_TTL_MS : null, uses = isForJoining ? 1 : null } =
-        request.body;
       const { id, secretHash, text } = await context.mintToken();
-      const expiresAtMs = ttl === null ? null : context.clock.nowMs() + ttl;
-      const outcome = await submit(context, request, {
-        type: 'createToken',
-        id,
-        secretHash,
-        role,
-        expiresAtMs,
-        uses,
-      });
+      const terms = termsOf(request.principal, request.body, context.clock.nowMs());
+      const write = { type: 'createToken', id, secretHash, ...terms } as const;
+      const outcome = await submit(context, request, write);
       // The first answer was lost. The token exists, but its secret is lost.
       if (outcome.name !== id)
         throw new CodedError(
           'conflict',
           `this request was sent before and created token ${outcome.name}; revoke it and create another one`,
         );
-      return { id, token: text };
+      return { id, token: text, expiresAtMs: terms.expiresAtMs };
     },
   );
 
@@ -78,8 +82,46 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
         params: tokenParamsSchema,
         response: { 200: outcomeSchema },
       },
-      config: { permission: 'users.write', errors: ['not_found'] },
+      config: { permission: 'any', errors: ['not_found', 'last_administrator'] },
     },
     (request) => submit(context, request, { type: 'revokeToken', id: request.params.id }),
   );
+}
+
+function maySee(principal: Principal, { user }: TokenView): boolean {
+  if (isAllowed(principal, 'users.read')) return true;
+  if (user === undefined) return isAllowed(principal, 'system.read');
+  return user === principal.name && principal.identity?.groups === undefined;
+}
+
+/** Throws `invalid_request` or `forbidden`. */
+function termsOf(principal: Principal, body: TokenBody, nowMs: number) {
+  const { role, ttl, user, uses } = body;
+  if (role === 'user') return termsForUser(principal, body, nowMs);
+  if (user !== undefined) throw invalid('user', `a token with the role ${role} has no user`);
+  if (role === 'admin' || role === 'viewer')
+    return { role, expiresAtMs: ttl === undefined ? null : nowMs + ttl, uses: uses ?? null };
+  return { role, expiresAtMs: nowMs + (ttl ?? JOIN_TTL_MS), uses: uses ?? 1 };
+}
+
+function termsForUser(principal: Principal, body: TokenBody, nowMs: number) {
+  const { role, ttl, user = ownUserOf(principal), uses } = body;
+  if (user === undefined)
+    throw invalid(
+      'user',
+      `${principal.name} is no user of this orchestrator; name a user or a role`,
+    );
+  if (uses !== undefined) throw invalid('uses', 'only tokens for machines count their uses');
+  if (ttl !== undefined && ttl > limits.userTokenLifeMs)
+    throw invalid('ttl', `at most ${formatDuration(limits.userTokenLifeMs)} for a user`);
+  const wantedMs = nowMs + (ttl ?? USER_TTL_MS);
+  // Otherwise the thief of a token could renew it for ever.
+  const latestMs = isAllowed(principal, 'users.write') ? null : principal.token?.expiresAtMs;
+  const expiresAtMs = Math.min(wantedMs, latestMs ?? wantedMs);
+  if (ttl !== undefined && expiresAtMs < wantedMs)
+    throw new CodedError(
+      'forbidden',
+      `the new token would outlive yours, which expires at ${new Date(expiresAtMs).toISOString()}`,
+    );
+  return { role, user, expiresAtMs, uses: null };
 }

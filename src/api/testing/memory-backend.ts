@@ -1,7 +1,7 @@
 /** A backend in memory that applies requests at once, to test the API. */
 
 import type { Duplex, Readable } from 'node:stream';
-import { type Principal, principalOfRole } from '../../core/access/principal.ts';
+import { type Identity, type Principal, principalOfRole } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
@@ -406,6 +406,8 @@ export class MemoryBackend implements Backend {
     return principal ? ok(principal) : refused({ code, what: '', details: [] });
   }
 
+  principalOf = ({ name }: Identity): Principal => ({ name, grants: [] });
+  refuseEscalation = () => null;
   metrics = async () => 'tendril_services 0\n';
 
   #tell(change: ViewChange): void {

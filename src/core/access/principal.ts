@@ -6,6 +6,7 @@
  *       site's own `shop` gives no access to the `shop` of its parent.
  *  AC3. A grant for namespaces gives no permission for the system, except to see the machines.
  */
+import type { BindingEntry } from '../model/access.ts';
 import { type Permission, SYSTEM_PERMISSIONS, TOKEN_PERMISSIONS } from './permissions.ts';
 
 /** What one binding gives at this orchestrator. */
@@ -21,6 +22,28 @@ export interface Principal {
   /** For events and the audit trail. */
   readonly name: string;
   readonly grants: readonly Grant[];
+  /** Missing for a token that belongs to no user. */
+  readonly identity?: Identity;
+  /** The role bindings of that identity, also those that hold only in clusters below. */
+  readonly bindings?: readonly BindingEntry[];
+  /** The children that such bindings lead to. The user may see them, and pass through them. */
+  readonly clusters?: readonly string[];
+  /** Missing in a request that the parent has forwarded. */
+  readonly token?: { readonly id: string; readonly expiresAtMs: number | null };
+}
+
+/** A user, as each level of the tree knows it. */
+export interface Identity {
+  readonly name: string;
+  /** How many levels above this orchestrator the user was declared. */
+  readonly level: number;
+  /** Present exactly if the user comes from OpenID Connect. */
+  readonly groups?: readonly string[] | undefined;
+}
+
+/** The name of the principal's `User`, if this orchestrator has declared it. */
+export function ownUserOf({ identity }: Principal): string | undefined {
+  return identity?.level === 0 && identity.groups === undefined ? identity.name : undefined;
 }
 
 /** The place of a resource. */

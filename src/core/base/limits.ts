@@ -4,6 +4,7 @@
  * and loses nothing that it has accepted.
  */
 
+import { accessLimits } from './access-limits.ts';
 import { alertLimits } from './alert-limits.ts';
 import { artifactLimits } from './artifact-limits.ts';
 import { configLimits } from './config-limits.ts';
@@ -65,7 +66,7 @@ export const limits = {
    * voters hardly improve the safety.
    */
   orchestratorVoters: 7,
-  /** Tokens of one orchestrator. Protects its memory and its snapshots. */
+  /** Tokens without a user in one orchestrator. Protects its memory and its snapshots. */
   tokens: 1_000,
   /** Labels of one service or node. Protects the size of summaries. */
   labels: 64,
@@ -385,6 +386,7 @@ export const limits = {
   lingerMs: 5_000,
   /** Time for a cluster to answer a forwarded request. Protects the waiting client. */
   childAnswerMs: 3_000,
+  ...accessLimits,
   ...userLimits,
   ...gossipLimits,
   ...debugLimits,

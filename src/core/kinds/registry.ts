@@ -2,6 +2,7 @@
  * Every kind of resource, in the order in which one file with several of them is applied: first
  * what others use.
  */
+
 import { withoutDefaults } from '../model/compatibility.ts';
 import { alertKind } from './alert/kind.ts';
 import { artifactKind } from './artifact/kind.ts';
@@ -10,17 +11,23 @@ import { configKind } from './config/kind.ts';
 import type { Resource, ResourceKind } from './kind.ts';
 import { namespaceKind } from './namespace/kind.ts';
 import { queueKind } from './queue/kind.ts';
+import { roleKind } from './role/kind.ts';
+import { roleBindingKind } from './role-binding/kind.ts';
 import { scalingPolicyKind } from './scaling-policy/kind.ts';
 import { secretKind } from './secret/kind.ts';
 import { serviceKind } from './service/kind.ts';
 import { taskKind } from './task/kind.ts';
 import { topologyKind } from './topology/kind.ts';
+import { userKind } from './user/kind.ts';
 
 export const KINDS: readonly ResourceKind[] = [
   namespaceKind,
   cleanupKind,
   queueKind,
   topologyKind,
+  userKind,
+  roleKind,
+  roleBindingKind,
   scalingPolicyKind,
   alertKind,
   configKind,

@@ -1,4 +1,5 @@
 /** What each kind but Service does to the state; the log names kinds as manifests do. */
+
 import { alertRules } from './alert/rules.ts';
 import { artifactRules } from './artifact/rules.ts';
 import { cleanupRules } from './cleanup/rules.ts';
@@ -6,10 +7,13 @@ import { configRules } from './config/rules.ts';
 import type { ResourceRules } from './kind.ts';
 import { namespaceRules } from './namespace/rules.ts';
 import { queueRules } from './queue/rules.ts';
+import { roleRules } from './role/rules.ts';
+import { roleBindingRules } from './role-binding/rules.ts';
 import { scalingPolicyRules } from './scaling-policy/rules.ts';
 import { secretRules } from './secret/rules.ts';
 import { taskRules } from './task/rules.ts';
 import { topologyRules } from './topology/rules.ts';
+import { userRules } from './user/rules.ts';
 
 export const RULES: ReadonlyMap<string, ResourceRules> = new Map([
   ['Alert', alertRules as ResourceRules],
@@ -22,4 +26,7 @@ export const RULES: ReadonlyMap<string, ResourceRules> = new Map([
   ['Queue', queueRules as ResourceRules],
   ['Task', taskRules as ResourceRules],
   ['Topology', topologyRules as ResourceRules],
+  ['User', userRules as ResourceRules],
+  ['Role', roleRules as ResourceRules],
+  ['RoleBinding', roleBindingRules as ResourceRules],
 ]);

@@ -83,7 +83,7 @@ const table = {
   token_expired: {
     status: 401,
     message: 'The token has expired',
-    hint: 'Create a new one: tendril token create.',
+    hint: 'An administrator can create a new one: tendril token create.',
   },
   token_used_up: {
     status: 401,
@@ -150,6 +150,11 @@ const table = {
     status: 409,
     message: 'Conflict',
     hint: 'Check the current state: tendril describe KIND NAME.',
+  },
+  last_administrator: {
+    status: 409,
+    message: 'This would remove the last administrator',
+    hint: 'Create another one first: tendril user create NAME --role admin.',
   },
   upgrade_needed: {
     status: 409,

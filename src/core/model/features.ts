@@ -150,6 +150,9 @@ function needsRuntimesFeature(spec: unknown): boolean {
 }
 
 const FEATURE_OF_KIND: Readonly<Record<string, Feature>> = {
+  User: 'access',
+  Role: 'access',
+  RoleBinding: 'access',
   // These four came with the same release.
   Alert: 'pool',
   CleanupPolicy: 'pool',
@@ -215,6 +218,7 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
     case 'dissolveTopology':
       return ['pool'];
     case 'createToken':
+      if (request.user !== undefined) return ['access'];
       return request.role === 'free' ? ['pool'] : [];
     case 'applyService': {
       const { configs, update } = request.spec;

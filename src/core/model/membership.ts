@@ -9,6 +9,8 @@ export interface TokenRecord {
   /** sha256 of the secret, hex. */
   readonly secretHash: string;
   readonly role: TokenRole;
+  /** With the role `user`. */
+  readonly user?: string | undefined;
   readonly createdAtMs: number;
   /** null: it does not expire. */
   readonly expiresAtMs: number | null;

@@ -17,6 +17,7 @@ import * as z from 'zod/mini';
 import { ADDRESS_PATTERN } from '../base/addresses.ts';
 import { ID_PATTERN } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
+import { accessOrdersSchema } from './access.ts';
 import { tolerant } from './compatibility.ts';
 import { formationReportSchema, formationSchema } from './formation.ts';
 import { gossipAddressSchema, gossipSettingsSchema } from './gossip.ts';
@@ -180,6 +181,8 @@ export const helloSchema = z.strictObject({
   tasks: z.optional(z.array(taskReportSchema)),
   /** The configs and secrets that it has as files. Missing: none. */
   contents: z.optional(z.array(contentsReportSchema)),
+  /** From a cluster: the digest of the users and role bindings from above. Missing: none. */
+  access: z.optional(z.string().check(z.maxLength(64))),
   /** Published ports that it could not open. Missing: none. */
   published: z.optional(z.array(closedPortSchema).check(z.maxLength(limits.closedPorts))),
   /** Where it opens published ports. Missing: nowhere. */
@@ -260,6 +263,8 @@ export const desiredSchema = z.strictObject({
   tasks: z.optional(taskOrdersSchema),
   /** Changes of the configs and secrets that nodes get as files. Sent as `tasks` is. */
   contents: z.optional(contentsOrdersSchema),
+  /** Changes of users and role bindings. Sent to clusters with the feature `access`. */
+  access: z.optional(accessOrdersSchema),
   /** All ports of its services that a cluster has to open. Sent as `tasks` is. */
   published: z.optional(z.array(publishedPortSchema).check(z.maxLength(limits.publishedPorts))),
   /**

@@ -96,6 +96,8 @@ export type ClientRequest =
       readonly id: string;
       readonly secretHash: string;
       readonly role: TokenRole;
+      /** With the role `user`. */
+      readonly user?: string | undefined;
       readonly expiresAtMs: number | null;
       readonly uses: number | null;
     }

@@ -11,6 +11,7 @@ import { assert } from '../base/assert.ts';
 import type { TokenId } from '../base/ids.ts';
 import { ok, type Result, refused } from '../base/result.ts';
 
+/** A token with the role `user` has the roles of its user. */
 export const TOKEN_ROLES = [
   'worker',
   'free',
@@ -19,6 +20,7 @@ export const TOKEN_ROLES = [
   'learner',
   'admin',
   'viewer',
+  'user',
 ] as const;
 export type TokenRole = (typeof TOKEN_ROLES)[number];
 export type UserRole = Extract<TokenRole, 'admin' | 'viewer'>;
@@ -37,6 +39,10 @@ export function formatToken(token: Token): string {
   const text = `tdl1.${token.caFingerprint}.${token.id}.${token.secret}`;
   assert(TOKEN_PATTERN.test(text), 'a token is made of a hash, an id and a secret');
   return text;
+}
+
+export function hasExpired(token: { readonly expiresAtMs: number | null }, nowMs: number): boolean {
+  return token.expiresAtMs !== null && nowMs >= token.expiresAtMs;
 }
 
 /** Ignores spaces around the token, which come from copying. */

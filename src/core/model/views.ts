@@ -185,9 +185,16 @@ export type EventView = z.output<typeof eventViewSchema>;
 /** The beginning of the event that says why an instance has to stop. */
 export const STOP_EVENT = 'stops: ';
 
+const tokenUseSchema = z.strictObject({ address: z.string(), atMs: z.number() });
+export type TokenUse = z.output<typeof tokenUseSchema>;
+
 export const tokenViewSchema = z.strictObject({
   id: z.string(),
   role: z.enum(TOKEN_ROLES),
+  /** With the role `user`: `alice`, or `alice of the parent`. */
+  user: z.optional(z.string()),
+  /** Its last use from each address since this replica has started, newest first. */
+  lastUses: z.optional(z.array(tokenUseSchema)),
   createdAtMs: z.number(),
   /** null: it does not expire. */
   expiresAtMs: z.nullable(z.number()),

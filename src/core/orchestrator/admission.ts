@@ -15,7 +15,7 @@ import { ok, type Result, refused } from '../base/result.ts';
 import type { ErrorCode } from '../model/errors.ts';
 import type { ChildKind, ChildRecord, TokenRecord } from '../model/membership.ts';
 import type { ReplicaRecord, ReplicaRole } from '../model/replicas.ts';
-import type { TokenRole } from '../model/token.ts';
+import { hasExpired, type TokenRole } from '../model/token.ts';
 import type { Formations } from './formations.ts';
 
 /** The clocks of two machines may differ by this much. Certificates are valid this much earlier. */
@@ -51,14 +51,14 @@ const ROLES_OF_KIND: Readonly<Record<ChildKind, readonly TokenRole[]>> = {
  * A wrong secret gets the same answer as an unknown id. Otherwise a stranger could find out which
  * ids exist.
  */
-export function checkToken(
-  token: TokenRecord | undefined,
+export function checkToken<T extends Pick<TokenRecord, 'secretHash' | 'expiresAtMs'>>(
+  token: T | undefined,
   secretHash: string,
   nowMs: number,
-): Result<TokenRecord, TokenRefusal> {
+): Result<T, TokenRefusal> {
   if (token === undefined || !sameHash(token.secretHash, secretHash))
     return refused('token_unknown');
-  if (token.expiresAtMs !== null && nowMs >= token.expiresAtMs) return refused('token_expired');
+  if (hasExpired(token, nowMs)) return refused('token_expired');
   return ok(token);
 }
 

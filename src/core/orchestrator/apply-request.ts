@@ -7,12 +7,10 @@ import { moveReplica, registerReplica, setReplicaRole } from './apply-replicas.t
 import type { Changes, RequestAnswer } from './changes.ts';
 import {
   cordonChild,
-  createToken,
   drainChild,
   labelNode,
   registerChild,
   removeChild,
-  revokeToken,
 } from './child-requests.ts';
 import {
   foundCluster,
@@ -34,6 +32,7 @@ import {
 } from './service-requests.ts';
 import type { OrchestratorState } from './state.ts';
 import { cancelRun, submitRuns } from './task-requests.ts';
+import { createToken, revokeToken } from './token-requests.ts';
 import { beginVolumeDeletion, deleteVolume } from './volume-requests.ts';
 
 const HANDLERS: { readonly [T in ClientRequest['type']]: RequestHandler<T> } = {

@@ -106,6 +106,9 @@ function applyCommand(
       for (const contents of command.set) state.parentContents.set(contents.id, contents);
       changes.hasNewNodeContents = true;
       return;
+    case 'parentAccess':
+      state.access.obey(command);
+      return;
     case 'parentPublished':
       state.parentPublished = command.ports;
       return;

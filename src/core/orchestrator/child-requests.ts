@@ -1,4 +1,4 @@
-/** Requests for nodes and clusters, and for the tokens with which they join. */
+/** Requests for nodes and clusters. */
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits.ts';
 import { ok } from '../base/result.ts';
@@ -9,7 +9,6 @@ import { addChild, renewChild, subjectOf } from './children.ts';
 import { changeLabels } from './node-labels.ts';
 import { isForEachPlace } from './places.ts';
 import { type RequestHandler, refuseRequest } from './request-handler.ts';
-import type { OrchestratorState } from './state.ts';
 import { forgetVolumesOf } from './volume-requests.ts';
 import { hasVolumes } from './volumes.ts';
 
@@ -93,34 +92,3 @@ export const removeChild: RequestHandler<'removeChild'> = (state, { child }, cha
   changes.reassignedChildren.add(child);
   return ok({ effect: 'deleted', name: child });
 };
-
-export const createToken: RequestHandler<'createToken'> = (state, request, _changes, atMs) => {
-  const { id, secretHash, role, expiresAtMs, uses } = request;
-  if (state.tokens.has(id)) return refuseRequest('conflict', `token ${id}`);
-  dropDeadTokens(state, atMs);
-  if (state.tokens.size >= limits.tokens)
-    return refuseRequest('limit_reached', `${limits.tokens} tokens`);
-  const token = { id, secretHash, role, createdAtMs: atMs, expiresAtMs, usesLeft: uses };
-  state.tokens.set(id, token);
-  return ok({ effect: 'created', name: id });
-};
-
-export const revokeToken: RequestHandler<'revokeToken'> = (state, { id }) =>
-  state.tokens.delete(id)
-    ? ok({ effect: 'deleted', name: id })
-    : refuseRequest('not_found', `token ${id}`);
-
-/** An expired token is kept for this long, so that a user of it learns that it has expired. */
-const EXPIRED_KEPT_MS = 7 * 86_400_000;
-
-/**
- * Used-up tokens are kept too while there is room. A child that has lost the answer repeats its
- * request with the same token (A3).
- */
-function dropDeadTokens(state: OrchestratorState, atMs: number): void {
-  const full = state.tokens.size >= limits.tokens;
-  const keptMs = full ? 0 : EXPIRED_KEPT_MS;
-  for (const { id, expiresAtMs, usesLeft } of state.tokens.values())
-    if ((expiresAtMs !== null && expiresAtMs + keptMs <= atMs) || (full && usesLeft === 0))
-      state.tokens.delete(id);
-}

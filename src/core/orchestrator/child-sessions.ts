@@ -5,12 +5,14 @@
  *  I6. A replica never sends a child a desired state older than the child already has. Doing so
  *      would stop newer instances, and start stopped ones again.
  */
+
 import { must } from '../base/assert.ts';
 import { hasFeature } from '../model/features.ts';
 import type { Formation } from '../model/formation.ts';
 import type { LabelChanges } from '../model/labels.ts';
 import type { DesiredMessage, Hello, Report, UpMessage } from '../model/messages.ts';
 import { isSameExceptLoad } from '../uplink/uplink-session.ts';
+import { AccessSender } from './access-sender.ts';
 import { formationFor, formationVersion } from './child-formations.ts';
 import { imageRetentionOf } from './cleanup.ts';
 import type { OrchestratorContext } from './context.ts';
@@ -35,6 +37,7 @@ export class ChildSessions {
   readonly #role: LeadershipRole;
   readonly #tasks: TaskSessions;
   readonly contents: NodeContentsSender;
+  readonly #access: AccessSender;
   /** Children whose heartbeat is overdue. */
   readonly #late = new Set<string>();
   /** The interval of the heartbeats, except where services need a shorter one. */
@@ -45,6 +48,7 @@ export class ChildSessions {
     this.#role = role;
     this.#tasks = tasks;
     this.contents = new NodeContentsSender(context);
+    this.#access = new AccessSender(context);
     context.feed.subscribe({ observationsReset: () => this.#late.clear() });
   }
 
@@ -81,6 +85,7 @@ export class ChildSessions {
     observations.helloReceived(link, hello, isSameEpoch, nowMs);
     this.#context.published.closedAt(name, hello.published ?? []);
     this.#context.published.addresses.noteReport(name, hello.publishedAt ?? []);
+    this.#access.helloReceived(name, link, hello.access);
     this.contents.send(name); // first, because a new cluster waits for the answer
     this.#sendDesired(name, hello.session, link.version, { isGreeting: true });
     this.#tasks.helloReceived(name, hello.tasks ?? []);
@@ -194,6 +199,7 @@ export class ChildSessions {
     if (!state.children.has(child)) {
       if (link && session !== null) {
         this.contents.withdraw(child, link);
+        this.#access.withdraw(child, link);
         this.#context.published.withdraw(child, link);
         this.#sendEmptyDesired(child, session, link);
       }
@@ -331,6 +337,7 @@ export class ChildSessions {
   /** Called after each input. */
   sendDue(): void {
     this.contents.sendDue();
+    this.#access.sendDue();
     this.#context.published.sendDue();
   }
 

@@ -4,6 +4,7 @@
  */
 import type { AuditFacts } from '../audit/apply-audited.ts';
 import { must } from '../base/assert.ts';
+import type { AccessOrders } from '../model/access.ts';
 import type { CandidateFacts, ChainLink, DecidedBy, PlacementFacts } from '../model/decisions.ts';
 import type { Formation } from '../model/formation.ts';
 import type { SentAssignment } from '../model/messages.ts';
@@ -152,6 +153,8 @@ export type Command =
   | { readonly type: 'ownFormation'; readonly formation: Formation }
   /** What the parent wants its nodes here to have as files. */
   | ({ readonly type: 'parentContents' } & ContentsOrders)
+  /** Users and role bindings from above. `session`: the session in which the parent sent them. */
+  | ({ readonly type: 'parentAccess'; readonly session: string } & AccessOrders)
   /** All ports that the parent has open here and below. */
   | { readonly type: 'parentPublished'; readonly ports: readonly PublishedPort[] }
   | {

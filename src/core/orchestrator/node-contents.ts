@@ -6,6 +6,7 @@
  * A node that moves from its home into a formed cluster keeps what both want. So the cluster sends
  * nothing before it has heard from the home.
  */
+import { splitByLength } from '../base/batches.ts';
 import { limits } from '../base/limits.ts';
 import { type LabelledChild, maySelect } from '../formation/child-labels.ts';
 import { parseSelector, type Selector } from '../formation/selector.ts';
@@ -129,19 +130,8 @@ export class NodeContentsSender {
 /** One message has limited size. */
 function* inBatches({ set, unset }: ContentsOrders): Iterable<ContentsOrders> {
   if (unset.length > 0) yield { set: [], unset };
-  let batch: NodeContents[] = [];
-  let length = 0;
-  for (const one of set) {
-    const more = JSON.stringify(one).length;
-    if (batch.length > 0 && length + more > limits.desiredBatchLength) {
-      yield { set: batch, unset: [] };
-      batch = [];
-      length = 0;
-    }
-    batch.push(one);
-    length += more;
-  }
-  if (batch.length > 0) yield { set: batch, unset: [] };
+  for (const batch of splitByLength(set, limits.desiredBatchLength))
+    yield { set: batch, unset: [] };
 }
 
 /** By the spec of the config or the secret, which is a new object after each change. */

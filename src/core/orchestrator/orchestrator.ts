@@ -24,6 +24,7 @@
  *      with the parent.
  *  I6. A replica never sends a child a desired state older than the child already has.
  */
+
 import { unreachable } from '../base/assert.ts';
 import { withFeatures } from '../model/features.ts';
 import type { Leadership } from '../model/leadership.ts';
@@ -33,6 +34,7 @@ import type { RebalanceRequest } from '../model/rebalance.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../model/self-organising.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import type { EventView, RefusalView } from '../model/views.ts';
+import { digestOfEntries } from './access-sender.ts';
 import { AlertRounds } from './alert-rounds.ts';
 import { apply } from './apply.ts';
 import type { AppliedChanges } from './changes.ts';
@@ -322,6 +324,9 @@ export class Orchestrator {
     this.#publishEvents(changes, logged);
     publishChanges(this.#readers, changes);
     this.#snapshots.entryApplied(index, data);
+    // The digest in the hello did not contain this entry, so a revocation could get lost.
+    if (logged.command.type === 'parentAccess' && this.#parent.hasReplaced(logged.command.session))
+      this.#context.emit({ type: 'restartUplink', reason: 'users have changed since the hello' });
   }
 
   /** Replayed entries publish no events. Manual recovery does: it took place offline. */
@@ -356,7 +361,9 @@ export class Orchestrator {
     const hello = this.#parent.opened(session, () => this.#statusForParent(), this.#context.nowMs);
     if (!hello) return;
     const software = this.#context.features.announce();
-    this.#context.emit({ type: 'sendToParent', message: { ...hello, software } });
+    const access = digestOfEntries(this.state, this.state.access.inherited);
+    const message = { ...hello, software, ...(access && { access }) };
+    this.#context.emit({ type: 'sendToParent', message });
   }
 
   #desiredReceived(message: DesiredMessage): void {

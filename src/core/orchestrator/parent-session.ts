@@ -9,6 +9,7 @@
  *  J2. A desired state that came over a closed session is never proposed. The next session repeats
  *      it.
  */
+import type { AccessOrders } from '../model/access.ts';
 import type { Leadership } from '../model/leadership.ts';
 import type { DesiredMessage, Hello, Report } from '../model/messages.ts';
 import type { ContentsOrders } from '../model/node-contents.ts';
@@ -18,6 +19,8 @@ import { type ChildStatus, type DesiredUpdate, UplinkSession } from '../uplink/u
 
 /** The time of an election with its back-off. */
 const UNKEPT_MS = 2_000;
+
+type SessionAccessOrders = AccessOrders & { readonly session: string };
 
 export class ParentSession {
   readonly #session: UplinkSession;
@@ -32,6 +35,7 @@ export class ParentSession {
   #updates: DesiredUpdate[] = [];
   #taskOrders: TaskOrders[] = [];
   #contents: ContentsOrders[] = [];
+  #access: SessionAccessOrders[] = [];
   #published: readonly PublishedPort[] | null = null;
   #imageRetentionMs: number | null | undefined;
 
@@ -77,6 +81,7 @@ export class ParentSession {
     this.#updates = [];
     this.#taskOrders = [];
     this.#contents = [];
+    this.#access = [];
     this.#published = null;
     this.#imageRetentionMs = undefined;
     return this.#session.linkOpened(session, status(), nowMs);
@@ -100,6 +105,8 @@ export class ParentSession {
     const isCurrent = this.#session.isCurrent(message);
     if (message.tasks && isCurrent) this.#taskOrders.push(message.tasks);
     if (message.contents && isCurrent) this.#contents.push(message.contents);
+    if (message.access && isCurrent)
+      this.#access.push({ ...message.access, session: message.session });
     if (message.published && isCurrent) this.#published = message.published;
     if (message.imageRetentionMs !== undefined && isCurrent)
       this.#imageRetentionMs = message.imageRetentionMs;
@@ -107,7 +114,7 @@ export class ParentSession {
   }
 
   get hasDesiredUpdates(): boolean {
-    const orders = [this.#updates, this.#taskOrders, this.#contents];
+    const orders = [this.#updates, this.#taskOrders, this.#contents, this.#access];
     return this.#published !== null || orders.some(({ length }) => length > 0);
   }
 
@@ -121,6 +128,15 @@ export class ParentSession {
 
   takeContents(): readonly ContentsOrders[] {
     return this.#contents.splice(0);
+  }
+
+  takeAccess(): readonly SessionAccessOrders[] {
+    return this.#access.splice(0);
+  }
+
+  /** Whether another session than this one is open. */
+  hasReplaced(session: string): boolean {
+    return this.#session.open && !this.#session.isCurrent({ session });
   }
 
   /** Null if the parent has said nothing new. */
@@ -153,6 +169,7 @@ export class ParentSession {
     this.#updates = []; // J2
     this.#taskOrders = [];
     this.#contents = [];
+    this.#access = [];
     this.#published = null;
     this.#imageRetentionMs = undefined;
   }

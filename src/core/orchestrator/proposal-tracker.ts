@@ -68,6 +68,8 @@ export class ProposalTracker {
 
   /** What the parent wants. */
   proposeFromParent(parent: ParentSession): void {
+    for (const orders of parent.takeAccess())
+      this.#fromParent.add(this.propose({ type: 'parentAccess', ...orders }));
     for (const orders of parent.takeContents())
       this.#fromParent.add(this.propose({ type: 'parentContents', ...orders }));
     const ports = parent.takePublished();

@@ -13,6 +13,7 @@
  *  S5. `moving` contains exactly the instances that have a move.
  *  S6. Two instances never have the same volumes: a node has at most one of a service with volumes.
  */
+import { AccessTable } from '../access/access-table.ts';
 import { ObjectTable } from '../artifacts/object-table.ts';
 import { AuditTrail } from '../audit/audit-trail.ts';
 import { assert, must } from '../base/assert.ts';
@@ -79,6 +80,7 @@ export class OrchestratorState {
   readonly tasks = new TaskQueue();
   readonly objects = new ObjectTable();
   readonly volumes = new VolumeTable();
+  readonly access = new AccessTable();
   decisions: DecisionChain;
   readonly audit: AuditTrail;
   readonly hash: Hash;
@@ -261,6 +263,7 @@ export class OrchestratorState {
       resources: [...this.#resources.values()],
       parentContents: [...this.parentContents.values()],
       parentPublished: this.parentPublished,
+      parentAccess: this.access.inherited,
       alerts: [...this.alerts],
       instances: [...this.instances.values()],
       members: [...this.children.values()],
@@ -327,6 +330,7 @@ export class OrchestratorState {
     this.objects.restore(stored.objects);
     this.volumes.restore(stored.volumes);
     this.audit.restore(stored.audit);
+    this.access.restore(stored.parentAccess);
     // Older snapshots have no decision records, so the chain begins here.
     if (stored.decisions) this.decisions.restore(stored.decisions);
     else this.decisions.begin(this.epoch);

@@ -2,6 +2,7 @@
 
 import type { StoredObjects } from '../artifacts/object-table.ts';
 import type { StoredAudit } from '../audit/audit-trail.ts';
+import type { AccessEntry } from '../model/access.ts';
 import type { TokenRecord } from '../model/membership.ts';
 import type { NodeContents } from '../model/node-contents.ts';
 import type { PublishedPort } from '../model/publish.ts';
@@ -39,6 +40,7 @@ export interface StoredState {
   resources?: ResourceRecord[];
   parentContents?: NodeContents[];
   parentPublished?: readonly PublishedPort[];
+  parentAccess?: AccessEntry[];
   alerts?: [string, AlertRecord][];
   instances: InstanceRecord[];
   members: ChildState[];

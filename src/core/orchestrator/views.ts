@@ -1,10 +1,12 @@
 /** What the API shows of the state and the observations. Nothing here changes anything. */
+import { nameOfUser } from '../access/access-index.ts';
 import { must } from '../base/assert.ts';
 import { versionOf } from '../model/features.ts';
 import type { InstanceState } from '../model/instance-state.ts';
 import type { InstanceReport } from '../model/messages.ts';
 import type { ChildView, InstanceView, RefusalView, TokenView } from '../model/views.ts';
 import { summariseRefusals } from '../placement/explain.ts';
+import { accessIndexOf } from './access-state.ts';
 import { isSilent } from './failure-detection.ts';
 import { summaryOf } from './node-labels.ts';
 import type { NodeUses } from './node-uses.ts';
@@ -234,12 +236,17 @@ export function childState(
 /** Each service has its own `lostAfter`. For the list of nodes, one value is enough. */
 const SHOWN_LOST_AFTER_MS = 60_000;
 
+/** With those of users from above. */
 export function tokenViews(state: OrchestratorState): TokenView[] {
-  return [...state.tokens.values()].map(({ id, role, createdAtMs, expiresAtMs, usesLeft }) => ({
-    id,
-    role,
-    createdAtMs,
-    expiresAtMs,
-    usesLeft,
-  }));
+  const withoutUser = [...state.tokens.values()]
+    .filter(({ user }) => user === undefined)
+    .map(({ id, role, createdAtMs, expiresAtMs, usesLeft }) => ({
+      ...{ id, role, createdAtMs, expiresAtMs, usesLeft },
+    }));
+  const ofUsers = [...accessIndexOf(state).tokens.values()].map(
+    ({ createdAtMs, expiresAtMs, id, owner }): TokenView => ({
+      ...{ id, role: 'user', user: nameOfUser(owner), createdAtMs, expiresAtMs, usesLeft: null },
+    }),
+  );
+  return [...withoutUser, ...ofUsers];
 }

@@ -113,7 +113,7 @@ export class UplinkSession {
     return this.#session !== null;
   }
 
-  isCurrent({ session }: DesiredMessage): boolean {
+  isCurrent({ session }: Pick<DesiredMessage, 'session'>): boolean {
     return session === this.#session;
   }
 
@@ -155,7 +155,8 @@ export class UplinkSession {
     this.#hasNewInterval ||= this.#isAnswered && message.heartbeatMs !== this.#heartbeatMs;
     this.#heartbeatMs = message.heartbeatMs;
     // It changes nothing else, and must not count as a whole state that is empty.
-    if (message.tasks || message.contents || message.published) return { kind: 'nothing' };
+    if (message.tasks || message.contents || message.published || message.access)
+      return { kind: 'nothing' };
     this.#isAnswered = true;
     const { epoch, from, to, set, unset, withdrawn, unused, more } = message;
     if (from === 0) this.#partialState = [];

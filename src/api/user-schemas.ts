@@ -1,0 +1,32 @@
+/** The bodies and answers of the routes for users and tokens. */
+import * as z from 'zod/mini';
+
+export const whoamiSchema = z.strictObject({
+  /** `alice`, `alice of the parent`, or `token k3x9` for a token without a user. */
+  name: z.string(),
+  /** The name of the `User`, if this orchestrator has declared it. */
+  user: z.optional(z.string()),
+  /** From OpenID Connect. */
+  groups: z.optional(z.array(z.string())),
+  /** Missing in a request that a parent has forwarded. */
+  token: z.optional(z.strictObject({ id: z.string(), expiresAtMs: z.nullable(z.number()) })),
+  roles: z.array(
+    z.strictObject({
+      role: z.string(),
+      /** Empty: all. */
+      namespaces: z.array(z.string()),
+      /** The role holds only in these clusters. Empty: here and in all clusters. */
+      clusters: z.array(z.string()),
+    }),
+  ),
+  /** What the user may do at this orchestrator, in at least one namespace. */
+  permissions: z.array(z.string()),
+  /** The same by role binding. Null: all namespaces. */
+  grants: z.array(
+    z.strictObject({
+      permissions: z.array(z.string()),
+      namespaces: z.nullable(z.array(z.string())),
+    }),
+  ),
+});
+export type Whoami = z.output<typeof whoamiSchema>;

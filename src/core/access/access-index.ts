@@ -1,0 +1,98 @@
+/**
+ * The users and role bindings that hold at one orchestrator: its own, and those from above.
+ *
+ *  AC4. A binding applies only to users and groups of the level that declared it.
+ *  AC5. A binding to a cluster gives no grant above that cluster.
+ *  AC6. A cluster gets only the bindings that hold in it or below it, and the users of these.
+ */
+import type { AccessEntry, BindingEntry, UserEntry } from '../model/access.ts';
+import { PERMISSIONS } from './permissions.ts';
+import type { Grant, Identity, Principal } from './principal.ts';
+
+export type UserToken = UserEntry['tokens'][number] & { readonly owner: Identity };
+
+export class AccessIndex {
+  /** By id. */
+  readonly tokens = new Map<string, UserToken>();
+  readonly #users: UserEntry[] = [];
+  readonly #bindings: BindingEntry[] = [];
+  /** The children that bindings name. All other clusters get the same entries. */
+  readonly #namedClusters = new Set<string>();
+  readonly #forClusters = new Map<string, readonly AccessEntry[]>();
+
+  constructor(entries: Iterable<AccessEntry>) {
+    for (const entry of entries)
+      if (entry.type === 'user') this.#users.push(entry);
+      else this.#bindings.push(entry);
+    for (const { level, name, tokens } of this.#users)
+      for (const token of tokens) this.tokens.set(token.id, { ...token, owner: { name, level } });
+    for (const { clusters } of this.#bindings)
+      for (const path of clusters) this.#namedClusters.add(firstOf(path));
+  }
+
+  /** An identity with groups comes from OpenID Connect, so its name is not that of a `User`. */
+  bindingsOf({ groups, level, name }: Identity): BindingEntry[] {
+    const isSubject = (binding: BindingEntry) =>
+      groups === undefined
+        ? binding.users.includes(name)
+        : binding.groups.some((group) => groups.includes(group));
+    return this.#bindings.filter((binding) => binding.level === level && isSubject(binding)); // AC4
+  }
+
+  principalOf(identity: Identity): Principal {
+    const bindings = this.bindingsOf(identity);
+    return {
+      name: nameOfUser(identity),
+      identity,
+      bindings,
+      grants: bindings.filter(({ clusters }) => clusters.length === 0).map(grantOf), // AC5
+      clusters: [...new Set(bindings.flatMap(({ clusters }) => clusters.map(firstOf)))],
+    };
+  }
+
+  /** AC6. Clusters that get the same entries get the same object. */
+  entriesFor(cluster: string): readonly AccessEntry[] {
+    const key = this.#namedClusters.has(cluster) ? cluster : '';
+    const known = this.#forClusters.get(key);
+    if (known) return known;
+    const bindings = this.#bindings.flatMap((binding) => bindingFor(cluster, binding) ?? []);
+    const bound = new Set(
+      bindings.flatMap(({ level, users }) => users.map((name) => `${level}/${name}`)),
+    );
+    const users = this.#users
+      .map((user) => ({ ...user, level: user.level + 1 }))
+      .filter(({ level, name }) => bound.has(`${level}/${name}`));
+    const entries = [...users, ...bindings];
+    this.#forClusters.set(key, entries);
+    return entries;
+  }
+}
+
+/** Tells a user from above from a site's own user of the same name. */
+export function nameOfUser({ level, name }: Identity): string {
+  return `${name}${' of the parent'.repeat(level)}`;
+}
+
+export function grantOf({ level, namespaces, permissions }: BindingEntry): Grant {
+  return {
+    permissions: PERMISSIONS.filter((permission) => permissions.includes(permission)),
+    namespaces: namespaces.length === 0 ? null : namespaces,
+    level,
+  };
+}
+
+/** The name of the child in the path of a cluster, such as `region/munich`. */
+export function firstOf(path: string): string {
+  return path.split('/', 1)[0] ?? '';
+}
+
+/** Null: the binding holds only in other clusters. */
+function bindingFor(cluster: string, binding: BindingEntry): BindingEntry | null {
+  const level = binding.level + 1;
+  if (binding.clusters.length === 0 || binding.clusters.includes(cluster))
+    return { ...binding, level, clusters: [] };
+  const clusters = binding.clusters
+    .filter((path) => firstOf(path) === cluster)
+    .map((path) => path.slice(cluster.length + 1));
+  return clusters.length === 0 ? null : { ...binding, level, clusters };
+}

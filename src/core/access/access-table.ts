@@ -1,0 +1,35 @@
+/** The users and role bindings from above, as a part of the replicated state. */
+import { type AccessEntry, type AccessOrders, idOfEntry } from '../model/access.ts';
+import { AccessIndex } from './access-index.ts';
+
+export class AccessTable {
+  /** By id. */
+  readonly #inherited = new Map<string, AccessEntry>();
+  #index: AccessIndex | null = null;
+
+  /** A user, a role, a binding or a token has changed. */
+  changed(): void {
+    this.#index = null;
+  }
+
+  /** The same object until something changes. `own`: what this orchestrator has declared. */
+  index(own: () => readonly AccessEntry[]): AccessIndex {
+    this.#index ??= new AccessIndex([...this.#inherited.values(), ...own()]);
+    return this.#index;
+  }
+
+  obey({ all, set, unset }: AccessOrders): void {
+    if (all) this.#inherited.clear();
+    for (const id of unset) this.#inherited.delete(id);
+    for (const entry of set) this.#inherited.set(idOfEntry(entry), entry);
+    this.changed();
+  }
+
+  get inherited(): AccessEntry[] {
+    return [...this.#inherited.values()];
+  }
+
+  restore(inherited: readonly AccessEntry[] = []): void {
+    this.obey({ all: true, set: [...inherited], unset: [] });
+  }
+}

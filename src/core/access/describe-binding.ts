@@ -1,0 +1,20 @@
+/** Says in words where a role holds. */
+import type { BindingEntry } from '../model/access.ts';
+
+type BindingScope = Pick<BindingEntry, 'clusters' | 'namespaces'>;
+
+/** `developer in namespace shop` */
+export function describeBinding(binding: BindingScope & Pick<BindingEntry, 'role'>): string {
+  return `${binding.role} ${describeScope(binding)}`;
+}
+
+/** `everywhere`, `in namespaces shop, blog of cluster garching` */
+export function describeScope({ clusters, namespaces }: BindingScope): string {
+  const parts = [...listed('namespace', namespaces), ...listed('cluster', clusters)];
+  return parts.length === 0 ? 'everywhere' : `in ${parts.join(' of ')}`;
+}
+
+function listed(noun: string, names: readonly string[]): string[] {
+  if (names.length === 0) return [];
+  return [`${noun}${names.length > 1 ? 's' : ''} ${names.join(', ')}`];
+}

@@ -1,0 +1,19 @@
+/** The limits of users, roles and their tokens. They are part of `limits`. */
+export const accessLimits = {
+  /** Users that one orchestrator declares. Protects the memory of each cluster below it. */
+  accounts: 1_000,
+  /** Roles that one orchestrator declares. Protects its memory and its snapshots. */
+  roles: 100,
+  /** Role bindings that one orchestrator declares. Protects the time to authenticate a user. */
+  roleBindings: 1_000,
+  /** Users, groups, namespaces or clusters in one role binding. Protects the uplink. */
+  bindingNames: 100,
+  /** The name of a group, or the path of a cluster, in a role binding. Protects the uplink. */
+  bindingNameLength: 256,
+  /** Valid tokens of one user. Protects the log from a user who creates tokens in a loop. */
+  tokensPerUser: 20,
+  /** The life of a user's token. Protects from a token that was copied and forgotten. */
+  userTokenLifeMs: 365 * 86_400_000,
+  /** Addresses that are remembered for one token. Protects the memory of the API. */
+  tokenAddresses: 4,
+} as const;

@@ -1,0 +1,38 @@
+import { bindingsIn } from '../../orchestrator/access-state.ts';
+import type { ResourceRecord } from '../../orchestrator/records.ts';
+import type { ResourceKind } from '../kind.ts';
+import { roleBindingColumns } from './columns.ts';
+import {
+  type RoleBindingSpec,
+  type RoleBindingView,
+  roleBindingSchema,
+  roleBindingViewSchema,
+} from './schema.ts';
+
+const KIND = 'RoleBinding';
+
+export const roleBindingKind: ResourceKind<RoleBindingSpec, RoleBindingView> = {
+  kind: KIND,
+  singular: 'rolebinding',
+  plural: 'rolebindings',
+  short: [],
+  permissions: { read: 'users.read', write: 'users.write' },
+  summary: 'roles of users and groups, in namespaces, in clusters or everywhere',
+  schema: roleBindingSchema,
+  viewSchema: roleBindingViewSchema,
+  columns: roleBindingColumns,
+  applyRequest: (declaration) => ({ type: 'applyResource', kind: KIND, ...declaration }),
+  deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
+  views: ({ state }) => bindingsIn(state).map(roleBindingView),
+  view(name, { state }) {
+    const record = state.resource(KIND, name);
+    return record ? roleBindingView(record) : null;
+  },
+  impact: () => [],
+};
+
+function roleBindingView(record: ResourceRecord): RoleBindingView {
+  const { createdAtMs, labels, name, spec, updatedAtMs } = record;
+  // Parsed when it was applied.
+  return { name, labels, createdAtMs, updatedAtMs, spec: spec as RoleBindingSpec };
+}

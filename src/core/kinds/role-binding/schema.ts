@@ -1,0 +1,46 @@
+/** A RoleBinding: gives a role to users and groups, in namespaces, in clusters or everywhere. */
+import * as z from 'zod/mini';
+import { isName } from '../../base/ids.ts';
+import { limits } from '../../base/limits.ts';
+import { labelsSchema } from '../../model/labels.ts';
+import { API_VERSION, nameSchema } from '../../model/service.ts';
+
+const text = z.string().check(z.minLength(1), z.maxLength(limits.bindingNameLength));
+const groupSchema = text.check(z.regex(/^\P{Cc}*$/u, 'no control characters'));
+const clusterPathSchema = text.check(
+  z.refine((path) => path.split('/').every(isName), 'expected a cluster, such as region/munich'),
+);
+
+function listOf(item: z.ZodMiniString<string>) {
+  return z._default(z.array(item).check(z.maxLength(limits.bindingNames)), []);
+}
+
+const roleBindingSpecSchema = z.strictObject({
+  role: nameSchema,
+  users: listOf(nameSchema),
+  /** Groups of OpenID Connect. */
+  groups: listOf(groupSchema),
+  /** Empty: all namespaces, and the system. */
+  namespaces: listOf(nameSchema),
+  /** The role holds in these clusters and below them. Empty: here and in all clusters. */
+  clusters: listOf(clusterPathSchema),
+});
+export type RoleBindingSpec = z.output<typeof roleBindingSpecSchema>;
+
+export const roleBindingSchema = z.strictObject({
+  apiVersion: z.literal(API_VERSION),
+  kind: z.literal('RoleBinding'),
+  metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
+  spec: roleBindingSpecSchema.check(
+    z.refine(({ groups, users }) => users.length + groups.length > 0, 'expected users or groups'),
+  ),
+});
+
+export const roleBindingViewSchema = z.strictObject({
+  name: z.string(),
+  labels: labelsSchema,
+  createdAtMs: z.number(),
+  updatedAtMs: z.number(),
+  spec: roleBindingSpecSchema,
+});
+export type RoleBindingView = z.output<typeof roleBindingViewSchema>;

@@ -1,0 +1,34 @@
+/** Applies and deletes roles. The built-in roles have no record. */
+import { BUILT_IN_ROLES } from '../../access/permissions.ts';
+import { bindingsIn } from '../../orchestrator/access-state.ts';
+import { refuseRequest } from '../../orchestrator/request-handler.ts';
+import type { OrchestratorState } from '../../orchestrator/state.ts';
+import { roleRecords } from '../access-records.ts';
+import type { ResourceRules } from '../kind.ts';
+import type { RoleSpec } from './schema.ts';
+
+export const roleRules: ResourceRules<RoleSpec> = {
+  apply: (state, declaration, atMs, changes) =>
+    refuseBuiltIn(declaration.name) ?? roleRecords.apply(state, declaration, atMs, changes),
+
+  delete: (state, name, atMs, changes) =>
+    refuseBuiltIn(name) ??
+    refuseBound(`role ${name}`, bindingsOfRole(state, name)) ??
+    roleRecords.delete(state, name, atMs, changes),
+};
+
+export function bindingsOfRole(state: OrchestratorState, role: string): string[] {
+  return bindingsIn(state).flatMap(({ name, spec }) => (spec.role === role ? name : []));
+}
+
+/** `bindings`: the names of the role bindings that need `what`. */
+export function refuseBound(what: string, bindings: readonly string[]) {
+  if (bindings.length === 0) return null;
+  const names = bindings.join(', ');
+  return refuseRequest('conflict', `${what} is used by rolebinding ${names}; delete that first`);
+}
+
+function refuseBuiltIn(name: string) {
+  if (!Object.hasOwn(BUILT_IN_ROLES, name)) return null;
+  return refuseRequest('conflict', `role ${name} is built in; declare a role with another name`);
+}

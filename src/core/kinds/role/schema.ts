@@ -1,0 +1,30 @@
+/** A Role: a named list of permissions. */
+import * as z from 'zod/mini';
+import { PERMISSIONS } from '../../access/permissions.ts';
+import { labelsSchema } from '../../model/labels.ts';
+import { API_VERSION, nameSchema } from '../../model/service.ts';
+
+export const roleSchema = z.strictObject({
+  apiVersion: z.literal(API_VERSION),
+  kind: z.literal('Role'),
+  metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
+  spec: z.strictObject({
+    permissions: z
+      .array(z.enum(PERMISSIONS))
+      .check(z.minLength(1), z.maxLength(PERMISSIONS.length)),
+  }),
+});
+export type RoleSpec = z.output<typeof roleSchema>['spec'];
+
+export const roleViewSchema = z.strictObject({
+  name: z.string(),
+  labels: labelsSchema,
+  createdAtMs: z.number(),
+  updatedAtMs: z.number(),
+  isBuiltIn: z.boolean(),
+  /** The role bindings that name it. */
+  usedBy: z.array(z.string()),
+  /** A newer orchestrator may know more permissions than its client. */
+  spec: z.strictObject({ permissions: z.array(z.string()) }),
+});
+export type RoleView = z.output<typeof roleViewSchema>;

@@ -1,0 +1,39 @@
+import { describeBinding } from '../../access/describe-binding.ts';
+import { accessIndexOf } from '../../orchestrator/access-state.ts';
+import type { ResourceRecord } from '../../orchestrator/records.ts';
+import { validTokensOf } from '../../orchestrator/token-requests.ts';
+import type { ViewContext } from '../../orchestrator/views.ts';
+import type { ResourceKind } from '../kind.ts';
+import { userColumns } from './columns.ts';
+import { type UserSpec, type UserView, userSchema, userViewSchema } from './schema.ts';
+
+const KIND = 'User';
+
+export const userKind: ResourceKind<UserSpec, UserView> = {
+  kind: KIND,
+  singular: 'user',
+  plural: 'users',
+  short: [],
+  permissions: { read: 'users.read', write: 'users.write' },
+  summary: 'people and programs that use the API with tokens of their own',
+  schema: userSchema,
+  viewSchema: userViewSchema,
+  columns: userColumns,
+  applyRequest: (declaration) => ({ type: 'applyResource', kind: KIND, ...declaration }),
+  deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
+  views: (context) => context.state.resourcesOf(KIND).map((record) => userView(record, context)),
+  view(name, context) {
+    const record = context.state.resource(KIND, name);
+    return record ? userView(record, context) : null;
+  },
+  impact: () => [],
+};
+
+function userView(
+  { createdAtMs, labels, name, updatedAtMs }: ResourceRecord,
+  { nowMs, state }: ViewContext,
+): UserView {
+  const roles = accessIndexOf(state).bindingsOf({ name, level: 0 }).map(describeBinding);
+  const tokens = validTokensOf(state, name, nowMs).length;
+  return { name, labels, createdAtMs, updatedAtMs, roles, tokens, spec: {} };
+}

@@ -1,0 +1,25 @@
+/** Applies and deletes users. Their services belong to a namespace, so they keep running. */
+import { bindingsIn } from '../../orchestrator/access-state.ts';
+import { refuseLastAdministrator } from '../../orchestrator/administrators.ts';
+import { bindingRecords, userRecords } from '../access-records.ts';
+import type { ResourceRules } from '../kind.ts';
+import type { UserSpec } from './schema.ts';
+
+export const userRules: ResourceRules<UserSpec> = {
+  apply: userRecords.apply,
+
+  delete(state, name, atMs, changes) {
+    const refusal = refuseLastAdministrator(state, { user: name }, atMs);
+    if (refusal) return refusal;
+    // A later user of the same name must not get the tokens or the roles.
+    for (const { id, user } of state.tokens.values()) if (user === name) state.tokens.delete(id);
+    for (const binding of bindingsIn(state)) {
+      if (!binding.spec.users.includes(name)) continue;
+      const spec = { ...binding.spec, users: binding.spec.users.filter((user) => user !== name) };
+      if (spec.users.length + spec.groups.length === 0)
+        bindingRecords.delete(state, binding.name, atMs, changes);
+      else bindingRecords.apply(state, { ...binding, spec }, atMs, changes);
+    }
+    return userRecords.delete(state, name, atMs, changes);
+  },
+};

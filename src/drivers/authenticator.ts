@@ -1,0 +1,87 @@
+/**
+ * Turns tokens into principals, and remembers where each token was used last. That is in memory
+ * only, so a read writes nothing to the log (ADR 0041).
+ */
+import type { UserToken } from '../core/access/access-index.ts';
+import { type Identity, type Principal, principalOfRole } from '../core/access/principal.ts';
+import { limits } from '../core/base/limits.ts';
+import { ok, type Result } from '../core/base/result.ts';
+import type { ClientRequest, RequestRefusal } from '../core/model/requests.ts';
+import { parseToken } from '../core/model/token.ts';
+import type { TokenUse, TokenView } from '../core/model/views.ts';
+import { accessIndexOf } from '../core/orchestrator/access-state.ts';
+import { checkToken } from '../core/orchestrator/admission.ts';
+import { refuseEscalation } from '../core/orchestrator/escalation.ts';
+import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
+import { refuseRequest } from '../core/orchestrator/request-handler.ts';
+import { tokenViews } from '../core/orchestrator/views.ts';
+import type { Clock } from '../ports/clock.ts';
+
+export interface AuthenticatorComponents {
+  readonly clock: Clock;
+  readonly driver: { readonly core: Pick<Orchestrator, 'isInformed' | 'state'> };
+}
+
+export class Authenticator {
+  readonly #components: AuthenticatorComponents;
+  /** By the id of the token, newest first. */
+  readonly #uses = new Map<string, readonly TokenUse[]>();
+
+  constructor(components: AuthenticatorComponents) {
+    this.#components = components;
+  }
+
+  /** `address`: of the client, if this counts as a use of the token. */
+  authenticate(tokenText: string, address?: string): Result<Principal, RequestRefusal> {
+    const { clock, driver } = this.#components;
+    const parsed = parseToken(tokenText);
+    if (!parsed.ok) return refuseRequest(parsed.error, '');
+    const { id, secret } = parsed.value;
+    const checked = checkToken(this.#find(id), this.#state.hash(secret), clock.nowMs());
+    if (!checked.ok)
+      return checked.error === 'token_unknown' && !driver.core.isInformed
+        ? refuseRequest('no_quorum', 'this replica has not heard of a leader since it was started')
+        : refuseRequest(checked.error, '');
+    const found = checked.value;
+    const token = { id, expiresAtMs: found.expiresAtMs };
+    if (address !== undefined) this.#noteUse(id, address);
+    if ('owner' in found) return ok({ ...this.principalOf(found.owner), token });
+    if (found.role === 'admin' || found.role === 'viewer')
+      return ok({ ...principalOfRole(`token ${id}`, found.role), token });
+    return refuseRequest('forbidden', `a token of role ${found.role} is for joining only`);
+  }
+
+  principalOf(identity: Identity): Principal {
+    return accessIndexOf(this.#state).principalOf(identity);
+  }
+
+  refuseEscalation(principal: Principal, request: ClientRequest): RequestRefusal | null {
+    return refuseEscalation(this.#state, principal, request);
+  }
+
+  /** The last used first. */
+  tokens(): readonly TokenView[] {
+    const lastUseMs = ({ lastUses }: TokenView) => lastUses?.[0]?.atMs ?? 0;
+    return tokenViews(this.#state)
+      .map((view) => ({ ...view, lastUses: this.#uses.get(view.id)?.slice() }))
+      .sort((a, b) => lastUseMs(b) - lastUseMs(a));
+  }
+
+  #find(id: string) {
+    const ofUser: UserToken | undefined = accessIndexOf(this.#state).tokens.get(id);
+    return ofUser ?? this.#state.tokens.get(id);
+  }
+
+  #noteUse(id: string, address: string): void {
+    const before = this.#uses.get(id);
+    if (before === undefined)
+      for (const other of this.#uses.keys()) if (!this.#find(other)) this.#uses.delete(other);
+    const others = before?.filter((use) => use.address !== address) ?? [];
+    const use = { address, atMs: this.#components.clock.nowMs() };
+    this.#uses.set(id, [use, ...others].slice(0, limits.tokenAddresses));
+  }
+
+  get #state() {
+    return this.#components.driver.core.state;
+  }
+}
