@@ -122,12 +122,12 @@ describe('joining', () => {
     expect(site.children.size).toBe(1);
   });
 
-  it('succeeds when it is repeated after a lost answer, and uses the token once', async () => {
+  it('is repeated after a lost answer, and uses the token once', async () => {
     const token = site.token({ usesLeft: 2 });
     site.loseNextAnswer = true;
-    await expect(join({ token })).rejects.toMatchObject({ code: 'unreachable' });
-    expect(site.children.size).toBe(1);
     expect(await whoAmI(await joined({ token }))).toMatchObject({ name: 'n1' });
+    expect(site.loseNextAnswer).toBe(false);
+    expect(site.children.size).toBe(1);
     expect([...site.tokens.values()]).toMatchObject([{ usesLeft: 1 }]);
   });
 

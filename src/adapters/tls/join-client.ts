@@ -20,7 +20,7 @@ import {
 import type { ChildKind } from '../../core/model/membership.ts';
 import { parseToken } from '../../core/model/token.ts';
 import { CLOCK_SKEW_MAX_MS } from '../../core/orchestrator/admission.ts';
-import { call } from './call.ts';
+import { call, type HttpsCall } from './call.ts';
 import { makeCertificateRequest } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';
 import { certificateFingerprint } from './fingerprint.ts';
@@ -29,6 +29,9 @@ import { childOf, replicaOf } from './identity-name.ts';
 const LEADERLESS: readonly ErrorCode[] = ['unavailable', 'not_leading', 'no_quorum'];
 const JOIN_TRIES = 20;
 const JOIN_PAUSE_MS = 500;
+/** The pauses between these take about a minute together. */
+const DROPPED_TRIES = 12;
+const DROPPED_PAUSE_MS_MAX = 16_000;
 
 export interface JoinInput {
   /** `https://host:7443` */
@@ -62,9 +65,13 @@ export async function joinParent(input: JoinInput): Promise<JoinResponse> {
     csrPem: makeCertificateRequest(keyPem, name),
     nowMs,
   };
-  const answer = await retryWithoutLeader(() =>
-    call({ url, method: 'POST', path: '/v1/join', trust: { caPem }, body }),
-  );
+  const answer = await callPatiently({
+    url,
+    method: 'POST',
+    path: '/v1/join',
+    trust: { caPem },
+    body,
+  });
   const response = readAnswer(joinResponseSchema, answer);
   checkIssued({ caPem, keyPem, certificatePem: response.certificatePem }, name, kind);
   return { ...response, caPem };
@@ -84,9 +91,13 @@ export async function joinGroup({
     token: request.token.trim(),
     csrPem: makeCertificateRequest(keyPem, request.name),
   };
-  const answer = await retryWithoutLeader(() =>
-    call({ url: at, method: 'POST', path: '/v1/replicas/join', trust: { caPem }, body }),
-  );
+  const answer = await callPatiently({
+    url: at,
+    method: 'POST',
+    path: '/v1/replicas/join',
+    trust: { caPem },
+    body,
+  });
   const response = readAnswer(replicaJoinResponseSchema, answer);
   checkIssued({ caPem, keyPem, certificatePem: response.nodeCertificatePem }, request.name, 'node');
   if (replicaOf(new X509Certificate(response.certificatePem).subjectAltName)?.id !== request.id)
@@ -98,19 +109,29 @@ export async function joinGroup({
 }
 
 /**
- * Retries while the group elects a leader. Joining twice with the same key has the same effect as
- * joining once.
+ * Retries while the group elects a leader, and while the orchestrator drops connections because too
+ * many nodes join at once. Joining twice with the same key has the same effect as joining once.
  */
-async function retryWithoutLeader<T>(ask: () => Promise<T>): Promise<T> {
-  for (let asked = 1; ; asked++) {
+async function callPatiently(request: HttpsCall): Promise<unknown> {
+  let [elections, drops] = [0, 0];
+  for (;;) {
     try {
-      return await ask();
+      return await call(request);
     } catch (error) {
-      if (!(error instanceof CodedError) || !LEADERLESS.includes(error.code) || asked >= JOIN_TRIES)
-        throw error;
+      if (!(error instanceof CodedError)) throw error;
+      if (LEADERLESS.includes(error.code) && ++elections < JOIN_TRIES) await delay(JOIN_PAUSE_MS);
+      // A random pause, so that the dropped nodes do not return together.
+      else if (isDropped(error) && ++drops < DROPPED_TRIES)
+        await delay(Math.random() * Math.min(JOIN_PAUSE_MS * 2 ** drops, DROPPED_PAUSE_MS_MAX));
+      else throw error;
     }
-    await delay(JOIN_PAUSE_MS);
   }
+}
+
+/** A wrong address fails in another way: the connection is refused, or nothing answers. */
+function isDropped({ cause }: CodedError): boolean {
+  const code = cause instanceof Error ? (cause as NodeJS.ErrnoException).code : undefined;
+  return code === 'ECONNRESET' || code === 'EPIPE';
 }
 
 /**
@@ -124,7 +145,7 @@ async function fetchAuthority(
   const expected = pin.caFingerprint ?? fingerprintIn(pin.token);
   const server = readAnswer(
     caResponseSchema,
-    await call({ url, method: 'GET', path: '/v1/ca', trust: null }),
+    await callPatiently({ url, method: 'GET', path: '/v1/ca', trust: null }),
   );
   if (fingerprintOf(server.caPem) !== expected) throw new CodedError('wrong_ca', url);
   if (Math.abs(server.nowMs - nowMs) > CLOCK_SKEW_MAX_MS)
