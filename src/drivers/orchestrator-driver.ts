@@ -373,10 +373,12 @@ export class OrchestratorDriver {
     });
   }
 
-  #tick(): void {
+  #tick(lateMs = 0): void {
     if (this.#isClosed) return;
-    this.#take({ type: 'timePassed' });
-    this.#cancelTick = this.#components.clock.startTimer(TICK_MS, () => this.#tick());
+    const { clock } = this.#components;
+    const dueMs = clock.elapsedMs() + TICK_MS;
+    this.#take({ type: 'timePassed', lateMs });
+    this.#cancelTick = clock.startTimer(TICK_MS, () => this.#tick(clock.elapsedMs() - dueMs));
   }
 }
 

@@ -1,6 +1,7 @@
 /** Starts the leader of an instance: prepares folders, user and control groups, then executes. */
 import type { ChildProcess } from 'node:child_process';
 import { chmodSync, closeSync, fchmodSync, fchownSync, mkdirSync } from 'node:fs';
+import { SerialQueue } from '../../async/serial-queue.ts';
 import { must } from '../../core/base/assert.ts';
 import { type Endpoint, endpointOf } from '../../core/model/messages.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
@@ -39,6 +40,7 @@ export interface InstanceStarterComponents {
 export class InstanceStarter {
   readonly #components: InstanceStarterComponents;
   readonly #nodeUid: string;
+  readonly #turns = new SerialQueue();
 
   constructor(components: InstanceStarterComponents, nodeUid: string) {
     this.#components = components;
@@ -51,6 +53,7 @@ export class InstanceStarter {
     const { launcher, isolation, killer, cgroups, onSpawned } = this.#components;
     const { id, folders } = instance;
     instance.note = note;
+    await this.#takeTurn();
     const runAs = await this.#prepareFolders(instance, request);
     if (runAs.user) request.devices?.allow(runAs.user.gid);
     await instance.log.beginRun();
@@ -69,6 +72,7 @@ export class InstanceStarter {
     const userSwitch = user && (await isolation.entranceOf(user, bindsLowPort, hostsFile));
     const environment = instanceEnvironment(request, this.#nodeUid, runAs, launch.environment);
     const { cpu, memory } = assignment.spec.resources;
+    await this.#takeTurn();
     let scope: ProcessScope = { cgroups: [], uid: isolation.idOf(folders) };
     try {
       scope = {
@@ -90,6 +94,14 @@ export class InstanceStarter {
       await killer.killAll(id, null, scope);
       throw fileFailure(error, `start of ${id}`);
     }
+  }
+
+  /**
+   * Folders, control groups and `spawn` block the event loop. Many starts in one turn of it would
+   * hold back the heartbeats of a busy node, so each start gets a turn of its own.
+   */
+  #takeTurn(): Promise<void> {
+    return this.#turns.run(() => new Promise((resolve) => setImmediate(resolve)));
   }
 
   /**

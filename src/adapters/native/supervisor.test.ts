@@ -1,5 +1,6 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -82,6 +83,22 @@ afterEach(async () => {
   for (const { id } of await runtime.list()) await runtime.remove(id);
   await runtime.close();
   await rm(directory, { recursive: true, force: true });
+});
+
+it('starts one instance in a turn of the event loop, so that heartbeats get through', async () => {
+  const ids = ['a-1', 'a-2', 'a-3', 'a-4', 'a-5', 'a-6'];
+  const spawnedByTurn = [0];
+  const starts = Promise.all(ids.map((id) => start(id, ['sleep', '1000'])));
+  let isOver = false;
+  const noteTurn = () => {
+    spawnedByTurn.push(ids.filter((id) => existsSync(recordFile(id))).length);
+    if (!isOver) setImmediate(noteTurn);
+  };
+  noteTurn();
+  await starts.finally(() => {
+    isOver = true;
+  });
+  expect([...new Set(spawnedByTurn)].slice(0, ids.length)).toEqual([0, 1, 2, 3, 4, 5]);
 });
 
 describe('after a restart', () => {

@@ -24,6 +24,8 @@ const CONNECT_WITHIN_MS = 10_000;
 
 /** `timePassed` comes every half second. A longer gap: this process was stopped. */
 const GAP_MS = 2_000;
+/** A timer that is later than this shows that the process is overloaded. */
+const TIMER_LATENESS_MS = 100;
 
 export class OrchestratorContext {
   readonly init: OrchestratorInit;
@@ -48,6 +50,8 @@ export class OrchestratorContext {
   observingSinceMs = 0;
   readonly #events = new LatestByOwner<EventView>(limits.events, limits.eventsPerSubject);
   #nextEvent = 1;
+  /** The gaps since the last `timePassed`. */
+  #gapsMs = 0;
   #effects: OrchestratorEffect[] = [];
 
   constructor(init: OrchestratorInit) {
@@ -95,8 +99,21 @@ export class OrchestratorContext {
     const isGap = this.nowMs !== 0 && (gapMs > GAP_MS || gapMs < 0);
     this.nowMs = nowMs;
     if (!isGap) return;
+    this.#gapsMs += Math.max(0, gapMs);
     this.observations.shiftClock(gapMs);
     this.feed.childrenChanged(nowMs);
+  }
+
+  /**
+   * An overloaded orchestrator has no gap between its steps, but it reads each link rarely, and its
+   * timers are late. Heartbeats may be waiting unread, so that time is no silence (I4).
+   */
+  excuseChildren(lateMs: number): void {
+    const busyMs = lateMs - this.#gapsMs;
+    this.#gapsMs = 0;
+    if (busyMs <= TIMER_LATENESS_MS) return;
+    for (const link of this.observations.children.values())
+      if (link.session !== null) link.lastHeardMs = Math.min(this.nowMs, link.lastHeardMs + busyMs);
   }
 
   viewContext(nowMs: number, refusals: ViewContext['refusals']): ViewContext {

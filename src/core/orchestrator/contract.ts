@@ -66,7 +66,8 @@ export type OrchestratorInput =
   | { readonly type: 'uplinkOpened'; readonly session: string }
   | { readonly type: 'uplinkMessageReceived'; readonly message: DesiredMessage }
   | { readonly type: 'uplinkClosed' }
-  | { readonly type: 'timePassed' };
+  /** `lateMs`: by how much its timer was late, because the process was busy (I4). */
+  | { readonly type: 'timePassed'; readonly lateMs?: number };
 
 export type OrchestratorEffect =
   | { readonly type: 'propose'; readonly proposal: number; readonly data: string }

@@ -86,6 +86,24 @@ describe('an orchestrator', () => {
     }
   });
 
+  it('does not hold its own overload against its nodes (I4)', () => {
+    const site = new TestOrchestrator();
+    site.node('n1');
+    site.request(web({ replicas: 1 }));
+    site.obey('n1');
+    site.node('n2');
+    // One turn of the event loop: five seconds of other inputs, while the link of n1 is not read.
+    for (let second = 0; second < 5; second++) {
+      site.nowMs += 1_000;
+      site.report('n2');
+    }
+    site.step({ type: 'timePassed', lateMs: 4_500 });
+    site.pass(3_000, 'n2');
+    expect(site.states()).toEqual({ 'web-1': 'RUNNING' });
+    site.pass(1_000, 'n2'); // now it has been able to listen for more than four seconds
+    expect(site.states()['web-1']).toBe('LOST');
+  });
+
   it('gives children that it has not heard since its own start the time that their pauses between dials may take', () => {
     const site = new TestOrchestrator();
     site.node('n1');

@@ -19,7 +19,7 @@
  *  I2. A child is never sent an instance that is not committed.
  *  I3. The time comes only from the `nowMs` of an input. `timePassed` finds what is due without
  *      another input.
- *  I4. A child counts as silent only for time in which this orchestrator was running.
+ *  I4. A child counts as silent only for time in which this orchestrator was able to hear it.
  *  I5. Only a replica that serves has sessions with children, and only one replica has the session
  *      with the parent.
  *  I6. A replica never sends a child a desired state older than the child already has.
@@ -300,6 +300,7 @@ export class Orchestrator {
         this.#parent.closed();
         return;
       case 'timePassed':
+        this.#context.excuseChildren(input.lateMs ?? 0);
         this.#timePassed();
         return;
       default:
