@@ -78,7 +78,7 @@ test('DV2: after a reboot each instance has the same path, whichever starts firs
 test.each([
   ['unplugged', () => files.unplug('a'), 'b'],
   ['plugged in again between two looks', () => plugAgain('a'), 'a'],
-])('a device that is %s is lost, and its user gets one that is there', async (_, change, next) => {
+])('a device that is %s is lost, and its user gets another device', async (_, change, next) => {
   const node = await startNode();
   await node.claim('web-1');
   change();

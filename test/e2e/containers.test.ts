@@ -183,32 +183,29 @@ spec:
   await site.remove('root', 'reader');
 });
 
-longTest(
-  'an image is found by its digest; one that is nowhere is named in the reason',
-  async () => {
-    const id = await engine.makeBusyboxImage('tendril-test/digest:1');
-    const spec = (image: string) =>
-      `{runtime: container, image: "${image}", command: [sleep, "1000000"], resources: {memory: 16Mi}, stopGrace: 100ms}`;
-    const manifest = (image: string) =>
-      `apiVersion: tendril/v1\nkind: Service\nmetadata: {name: pinned}\nspec: ${spec(image)}\n`;
-    await applyFile('pinned.yaml', manifest(id));
-    await running('pinned');
-    const [container = ''] = await containers();
-    expect(await engine.docker('inspect', '--format', '{{.Image}}', container)).toBe(id);
-    await site.remove('root', 'pinned');
+longTest('an image is found by its digest; the reason names a missing image', async () => {
+  const id = await engine.makeBusyboxImage('tendril-test/digest:1');
+  const spec = (image: string) =>
+    `{runtime: container, image: "${image}", command: [sleep, "1000000"], resources: {memory: 16Mi}, stopGrace: 100ms}`;
+  const manifest = (image: string) =>
+    `apiVersion: tendril/v1\nkind: Service\nmetadata: {name: pinned}\nspec: ${spec(image)}\n`;
+  await applyFile('pinned.yaml', manifest(id));
+  await running('pinned');
+  const [container = ''] = await containers();
+  expect(await engine.docker('inspect', '--format', '{{.Image}}', container)).toBe(id);
+  await site.remove('root', 'pinned');
 
-    await writeFile(join(site.directory, 'nowhere.yaml'), manifest('127.0.0.1:1/no/such:image'));
-    expect((await site.cli('--context', 'root', 'apply', '-f', 'nowhere.yaml')).exitCode).toBe(0);
-    const failed = await site.until(
-      'it fails',
-      async () =>
-        (await site.api('root').instances('pinned')).find(({ state }) => state === 'FAILED'),
-      20_000,
-    );
-    expect(failed.reason).toContain('127.0.0.1:1/no/such:image');
-    await site.remove('root', 'pinned');
-  },
-);
+  await writeFile(join(site.directory, 'nowhere.yaml'), manifest('127.0.0.1:1/no/such:image'));
+  expect((await site.cli('--context', 'root', 'apply', '-f', 'nowhere.yaml')).exitCode).toBe(0);
+  const failed = await site.until(
+    'it fails',
+    async () =>
+      (await site.api('root').instances('pinned')).find(({ state }) => state === 'FAILED'),
+    20_000,
+  );
+  expect(failed.reason).toContain('127.0.0.1:1/no/such:image');
+  await site.remove('root', 'pinned');
+});
 
 /** Busybox has no client for Unix sockets, so this is the Perl of the machine. */
 const OBJECT_WRITER = `

@@ -63,7 +63,7 @@ class TestSource {
   }
 }
 
-test('LM1: the target is told to continue after QEMU has ended, and learns the pause so far', () => {
+test('LM1: the target continues after QEMU has ended, and learns the pause so far', () => {
   const source = new TestSource('resumeTarget');
   expect(source.steps.slice(-3)).toEqual(['copyRest', 'handOver', 'resumeTarget']);
   expect(source.pausedMs).toBe(20);

@@ -3,7 +3,7 @@
  * driver performs one step at a time, and reports how it ends.
  *
  * Invariants:
- *  LM1. The target is told to continue the guest only after the source's QEMU has ended.
+ *  LM1. The target continues the guest only after the source's QEMU has ended.
  *  LM2. After a failure before that, the guest runs on at the source.
  *  LM3. Each step has a time limit. A guest that cannot be continued is ended, so that it boots.
  */

@@ -13,7 +13,7 @@ interface RequestOptions {
   /** Sent as JSON. */
   readonly body?: unknown;
   readonly signal?: AbortSignal;
-  /** The path of another cluster than the one that the page shows. */
+  /** The path of a cluster, if it is not the current cluster of the page. */
   readonly clusters?: readonly string[];
 }
 

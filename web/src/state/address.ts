@@ -4,7 +4,7 @@
  */
 
 export interface ViewAddress {
-  /** From the orchestrator that serves the page down to the one that it shows. */
+  /** From the orchestrator that serves the page down to the current cluster. */
   readonly clusters: readonly string[];
   /** Empty: the overview. */
   readonly view: string;

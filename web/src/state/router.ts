@@ -16,7 +16,7 @@ export function startRouter(): void {
   read();
 }
 
-/** `href('services', 'web')`. `below`: clusters below the one that the page shows. */
+/** `href('services', 'web')`. `below`: clusters below the current cluster. */
 export function href(view: string, name = '', below: readonly string[] = []): string {
   return formatAddress({ clusters: [...clusterPath.value, ...below], view, name });
 }
