@@ -36,6 +36,7 @@ import {
 import { schemaController } from './compilers.ts';
 import type { Api, ApiComponents, ApiLimits, RouteContext } from './context.ts';
 import { errorBody, knownError, statusOf } from './errors.ts';
+import { addRateLimits } from './rate-limits.ts';
 import { hasUnreadBody, limitBody, parseJson, refuseUnread } from './request-body.ts';
 import { applyRoutes } from './routes/apply.ts';
 import { auditRoutes } from './routes/audit.ts';
@@ -112,6 +113,7 @@ export async function createApi(
   addBodyParser(app);
   addPieceParser(app);
   addHooks(app, context, (request) => trusted.has(request.socket));
+  addRateLimits(app, context);
   app.setErrorHandler((error, request, reply) => answerError(context, error, request, reply));
   app.setNotFoundHandler((request) => {
     const path = request.url.split('?', 1)[0] ?? '';

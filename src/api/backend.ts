@@ -13,6 +13,7 @@ import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
 import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { ObjectView } from '../core/model/object.ts';
 import type { OperationView } from '../core/model/operation.ts';
+import type { RateLimit } from '../core/model/quota.ts';
 import type { ReadingSubject, ReadingsView } from '../core/model/readings-view.ts';
 import type { RebalancePlan, RebalanceRequest } from '../core/model/rebalance.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
@@ -132,6 +133,7 @@ export interface Backend {
   principalOf(identity: Identity): Principal;
   /** Null: the request hands out or takes away no right that the principal lacks. */
   refuseEscalation(principal: Principal, request: ClientRequest): RequestRefusal | null;
+  rateLimitOf(namespace: string): RateLimit | undefined;
   /** Prometheus text format. */
   metrics(): Promise<string>;
 }

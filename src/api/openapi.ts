@@ -52,6 +52,7 @@ const WITH_INPUT: readonly ErrorCode[] = ['invalid_request'];
 const WITH_BODY: readonly ErrorCode[] = ['too_large', 'too_slow'];
 const WITH_TOKEN: readonly ErrorCode[] = [
   'unauthenticated',
+  'rate_limited',
   'token_unknown',
   'token_expired',
   'forbidden',

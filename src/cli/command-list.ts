@@ -221,6 +221,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/cluster.ts'),
   },
   {
+    name: 'quota',
+    group: 'Nodes and clusters:',
+    summary: 'show or change the quota of a namespace',
+    load: () => import('./commands/quota.ts'),
+  },
+  {
     name: 'token',
     group: 'Nodes and clusters:',
     summary: 'create, list and revoke tokens',

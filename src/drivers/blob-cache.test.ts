@@ -172,3 +172,13 @@ test('gives up if nothing arrives', async () => {
   clock.advance(limits.blobIdleMs);
   await failure;
 });
+
+test('a reference with too few bytes is noticed, also in the list of a folder', async () => {
+  const file = blobOf('abc');
+  const list = writeFolder([{ path: 'a', sha256: file.sha256, bytes: 1 }]);
+  const { cache } = cacheWith([machineWith(['abc', list]).source]);
+  for (const blob of [file, blobOf(list)]) await cache.obtain(blob);
+  const blobs = [file, { ...file, bytes: 1 }, blobOf(list, true)];
+  const answers = await Promise.all(blobs.map((blob) => cache.isUnderstated(blob)));
+  expect(answers).toEqual([false, true, true]);
+});

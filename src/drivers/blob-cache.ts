@@ -58,6 +58,14 @@ export class BlobCache {
     return true;
   }
 
+  /** Whether a blob that is here, or one of its files, has more bytes than its reference says. */
+  async isUnderstated(blob: BlobReference): Promise<boolean> {
+    for (const { bytes, sha256 } of [blob, ...(blob.folder ? await this.filesOf(blob) : [])])
+      for await (const rest of this.#components.store.read(sha256, bytes))
+        if (rest.length > 0) return true;
+    return false;
+  }
+
   /**
    * Takes the next piece from a client. A piece that does not begin where the last one ended is
    * ignored. Returns how much of the blob is here.

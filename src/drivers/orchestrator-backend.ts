@@ -7,6 +7,7 @@ import type { Result } from '../core/base/result.ts';
 import type { PoolNode } from '../core/formation/pool.ts';
 import type { Impact } from '../core/kinds/impact.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
+import { rateLimitOf } from '../core/kinds/namespace/rules.ts';
 import { kindNamed } from '../core/kinds/registry.ts';
 import type { AuditFilter, Sender } from '../core/model/audit.ts';
 import { isConnected } from '../core/model/child-state.ts';
@@ -335,7 +336,9 @@ export class OrchestratorBackend {
   ): Promise<Result<RequestOutcome, RequestRefusal>> {
     const answer = this.answerEarly(request) ?? (await this.#checker.refuseContents(request));
     const { driver } = this.#components;
-    return answer ?? driver.submit(this.#withoutMove(request), idempotencyKey, sender);
+    if (answer) return answer;
+    const measured = await this.#checker.withFolderBytes(request);
+    return driver.submit(this.#withoutMove(measured), idempotencyKey, sender);
   }
 
   /**
@@ -371,6 +374,8 @@ export class OrchestratorBackend {
   refuseEscalation(principal: Principal, request: ClientRequest): RequestRefusal | null {
     return this.#authenticator.refuseEscalation(principal, request);
   }
+
+  rateLimitOf = (namespace: string) => rateLimitOf(this.#state, namespace);
 
   metrics(): Promise<string> {
     return this.#components.metrics();

@@ -5,6 +5,7 @@ import { ok, type Result, refused } from '../core/base/result.ts';
 import { TokenBucket } from '../core/base/token-bucket.ts';
 import { type BlobReference, contentsOf } from '../core/model/artifact.ts';
 import type { ErrorDetail } from '../core/model/errors.ts';
+import { commonFeatures } from '../core/model/features.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { SecretCipher } from '../core/model/secrets.ts';
 import type { ServiceSpec } from '../core/model/service.ts';
@@ -13,6 +14,7 @@ import type { ChildView } from '../core/model/views.ts';
 import { refuseLastAdministrator } from '../core/orchestrator/administrators.ts';
 import { clustersWithOwnServices } from '../core/orchestrator/child-formations.ts';
 import { stateOf } from '../core/orchestrator/views.ts';
+import { findQuotaRefusal } from '../core/quotas/check-request.ts';
 import type { Clock } from '../ports/clock.ts';
 import { certificateProblems } from './certificate-check.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
@@ -20,6 +22,8 @@ import type { OrchestratorDriver } from './orchestrator-driver.ts';
 export interface ArtifactChecker {
   /** Null: a majority of the voters has all of these blobs on disk. */
   copyToMajority(name: string, blobs: readonly BlobReference[]): Promise<RequestRefusal | null>;
+  /** Of the files in a folder that is here. */
+  sizeOf(folder: BlobReference): Promise<number>;
 }
 
 export interface RequestCheckerComponents {
@@ -53,6 +57,8 @@ export class RequestChecker {
 
   /** Null: the request goes to the log. */
   answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
+    const overQuota = findQuotaRefusal(this.#components.driver.core.state, request);
+    if (overQuota !== null) return refused(overQuota);
     if (request.type === 'migrateInstance')
       return this.#checkRunning(request) ?? this.#checkTarget(request);
     if (request.type === 'applyResource' && request.kind === 'Task')
@@ -107,6 +113,16 @@ export class RequestChecker {
       refusal = await artifacts.copyToMajority(request.objects[0]?.key ?? '', blobs);
     }
     return refusal && refused(refusal);
+  }
+
+  /** For quotas. Only if all replicas store the size, because they have to count the same. */
+  async withFolderBytes(request: ClientRequest): Promise<ClientRequest> {
+    if (request.type !== 'applyResource' || request.kind !== 'Artifact') return request;
+    const { artifacts, driver } = this.#components;
+    const blob = request.spec as BlobReference;
+    const software = [...driver.core.state.replicas.values()].map((one) => one.software ?? '');
+    if (!blob.folder || !commonFeatures(software).includes('access')) return request;
+    return { ...request, folderBytes: await artifacts.sizeOf(blob) };
   }
 
   #checkCertificates(spec: ServiceSpec): Result<RequestOutcome, RequestRefusal> | null {

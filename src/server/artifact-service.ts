@@ -152,6 +152,11 @@ export class ArtifactService implements Subsystem, BlobService {
     return objectUsesOf(this.#components.core.state, child, id);
   }
 
+  async sizeOf(folder: BlobReference): Promise<number> {
+    const files = await this.#files.cache.filesOf(folder);
+    return files.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
   /**
    * Lets other voters copy these contents. Returns null when a majority has them on disk, and else
    * why they cannot be acknowledged yet (Z4).
@@ -161,8 +166,10 @@ export class ArtifactService implements Subsystem, BlobService {
     blobs: readonly BlobReference[],
   ): Promise<RequestRefusal | null> {
     const { clock, group, identity } = this.#components;
+    const { cache } = this.#files;
+    // Quotas count the size in the reference.
     for (const blob of blobs)
-      if (!(await this.#files.cache.has(blob)))
+      if (!(await cache.has(blob)) || (await cache.isUnderstated(blob)))
         return { code: 'artifact_missing', what: name, details: [] };
     const voters = group.otherVoters;
     const needed = quorumOf(voters.length + 1) - 1;

@@ -35,6 +35,7 @@ const FORWARDED_ANSWER_HEADERS = [
   'content-length',
   // The dashboard computes ages with the clock of the cluster.
   'date',
+  'retry-after',
   'x-accel-buffering',
 ] as const;
 

@@ -7,6 +7,7 @@ import { limits } from '../../core/base/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import type { PoolNode } from '../../core/formation/pool.ts';
 import type { Declaration, ResourceKind } from '../../core/kinds/kind.ts';
+import { rateLimitOf } from '../../core/kinds/namespace/rules.ts';
 import { kindNamed } from '../../core/kinds/registry.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import type { ChainVerdict, DecisionRecord } from '../../core/model/decisions.ts';
@@ -165,6 +166,7 @@ export class MemoryBackend implements Backend {
       ? this.records.slice(-limit)
       : this.records.filter(({ number }) => number > after).slice(0, limit);
   decision = (wanted: number) => this.records.find(({ number }) => number === wanted) ?? null;
+  rateLimitOf = (namespace: string) => rateLimitOf(this.#core.state, namespace);
   verifyDecisions = () => this.verdict;
   audit = { list: () => [], verify: () => this.#core.state.audit.verify('') };
   rebalancePlan: RebalancePlan = { moves: [], skipped: [], end: 'balanced' };

@@ -40,6 +40,16 @@ export class StreamBroken extends CodedError {
   }
 }
 
+/** The answer 429. */
+export class RateLimited extends CodedError {
+  readonly waitMs: number;
+
+  constructor(what: string, { headers }: IncomingMessage) {
+    super('rate_limited', what);
+    this.waitMs = 1_000 * Math.max(1, Number(headers['retry-after']) || 0);
+  }
+}
+
 /** What is known about a request that failed before its answer arrived. */
 export interface RequestProgress {
   /** Whether TLS was established, so that the server may have received the request. */
@@ -105,9 +115,12 @@ export function refusal(server: string, response: IncomingMessage, text: string)
       const code = isErrorCode(error.code) ? error.code : codeOfStatus(response.statusCode ?? 500);
       const details = Array.isArray(error.details) ? error.details.filter(isDetail) : [];
       const leader = response.headers[LEADER_HEADER];
+      const what = withoutTitle(code, error.message);
       return new Failure(
         'refused',
-        new CodedError(code, withoutTitle(code, error.message), details),
+        code === 'rate_limited'
+          ? new RateLimited(what, response)
+          : new CodedError(code, what, details),
         typeof leader === 'string' ? leader : null,
       );
     }

@@ -10,6 +10,7 @@
  *      was asked to wait for an event, this second begins after that time.
  *  T4. Each answer lists the addresses of all replicas. The one that answered last is asked first.
  */
+
 import { randomInt, randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { IncomingMessage } from 'node:http';
@@ -31,6 +32,7 @@ import {
 } from './exchange.ts';
 import { Failure, reasonOf, StreamBroken } from './failures.ts';
 import { checkWhileQuiet } from './quiet-stream.ts';
+import { RateLimitWaiter } from './rate-limit.ts';
 import type { AdoptSocket } from './web-socket.ts';
 
 export interface TransportOptions {
@@ -92,6 +94,7 @@ export class ApiTransport {
   #known: readonly string[];
   readonly #ending = new AbortController();
   readonly #leave: () => void;
+  readonly #rateLimit: RateLimitWaiter;
 
   constructor(
     target: OrchestratorTarget,
@@ -101,6 +104,7 @@ export class ApiTransport {
     this.#target = target;
     this.#options = options;
     this.#exchange = new Exchange(target, this.#ending.signal);
+    this.#rateLimit = new RateLimitWaiter(options, this.#ending.signal);
     this.#known = target.servers ?? [target.server];
     setMaxListeners(0, this.#ending.signal); // one for each request that is under way
     const end = () => this.#ending.abort();
@@ -270,7 +274,11 @@ export class ApiTransport {
     await this.#exchange.close();
   }
 
-  async #withRetries<T>({
+  #withRetries<T>(request: RetriedRequest<T>): Promise<T> {
+    return this.#rateLimit.send(() => this.#tryReplicas(request));
+  }
+
+  async #tryReplicas<T>({
     attempt,
     retryMs,
     answerMs,

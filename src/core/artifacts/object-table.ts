@@ -4,6 +4,7 @@
  *  Z5. No version is used twice, also if an object is deleted and set again. So a client that sets
  *      it only at version N never overwrites a change that it has not seen.
  */
+import { namespaceOfKey } from '../base/namespaces.ts';
 import { matchesPattern, type ObjectValue, type ObjectView } from '../model/object.ts';
 
 export interface StoredObjects {
@@ -13,6 +14,8 @@ export interface StoredObjects {
 
 export class ObjectTable {
   readonly #objects = new Map<string, ObjectView>();
+  /** By namespace. */
+  readonly #bytes = new Map<string, number>();
   #lastVersion = 0;
 
   get size(): number {
@@ -34,13 +37,35 @@ export class ObjectTable {
       .sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
+  bytesIn(namespace: string): number {
+    return this.#bytes.get(namespace) ?? 0;
+  }
+
+  /** How many more bytes the namespace would have with these values. Of two with one key, the larger counts. */
+  growthIn(namespace: string, values: readonly ObjectValue[]): number {
+    const sizes = new Map<string, number>();
+    for (const { bytes, key } of values)
+      if (namespaceOfKey(key) === namespace) sizes.set(key, Math.max(bytes, sizes.get(key) ?? 0));
+    return [...sizes].reduce((sum, [key, bytes]) => sum + bytes - (this.get(key)?.bytes ?? 0), 0);
+  }
+
   set({ bytes, key, sha256 }: ObjectValue, updatedAtMs: number): void {
     this.#lastVersion += 1;
+    this.#count(key, bytes);
     this.#objects.set(key, { key, sha256, bytes, version: this.#lastVersion, updatedAtMs });
   }
 
   delete(key: string): void {
+    this.#count(key, 0);
     this.#objects.delete(key);
+  }
+
+  /** Call it before the object gets this size. */
+  #count(key: string, bytes: number): void {
+    const namespace = namespaceOfKey(key);
+    const all = this.bytesIn(namespace) + bytes - (this.get(key)?.bytes ?? 0);
+    if (all === 0) this.#bytes.delete(namespace);
+    else this.#bytes.set(namespace, all);
   }
 
   toJSON(): StoredObjects {
@@ -49,7 +74,11 @@ export class ObjectTable {
 
   restore(stored: StoredObjects | undefined): void {
     this.#objects.clear();
+    this.#bytes.clear();
     this.#lastVersion = stored?.lastVersion ?? 0;
-    for (const object of stored?.objects ?? []) this.#objects.set(object.key, object);
+    for (const object of stored?.objects ?? []) {
+      this.#count(object.key, object.bytes);
+      this.#objects.set(object.key, object);
+    }
   }
 }

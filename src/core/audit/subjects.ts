@@ -1,5 +1,5 @@
 /** What the audit trail says about each type of request. */
-import { namespaceOf } from '../base/namespaces.ts';
+import { scopeOfEvent, scopeOfObject } from '../access/scopes.ts';
 import type { SealedSecretSpec } from '../kinds/secret/schema.ts';
 import type { ClientRequest } from '../model/requests.ts';
 import { writeSpec } from '../model/stored-spec.ts';
@@ -100,11 +100,10 @@ export function actionsOf(request: ClientRequest): readonly AuditedAction[] {
   return [describe(request)].flat();
 }
 
-/** Null: it belongs to the whole orchestrator. */
-export function namespaceOfSubject(subject: string): string | null {
-  const [kind = '', name = ''] = subject.split('/');
-  if (kind === 'namespace') return name;
-  return ['node', 'replica', 'token'].includes(kind) ? null : namespaceOf(name);
+/** Undefined: it belongs to the whole orchestrator. */
+export function namespaceOfSubject(subject: string): string | undefined {
+  const key = /^object\/(.*)/s.exec(subject)?.[1];
+  return (key === undefined ? scopeOfEvent({ subject }) : scopeOfObject(key))?.namespace;
 }
 
 function ofService({ name }: { readonly name: string }): AuditedAction {

@@ -13,4 +13,6 @@ export const quotaLimits = {
   auditTextLength: 160,
   /** Audit records in one answer. Protects the memory of the API. */
   auditPage: 10_000,
+  /** Parts of runs that wait in a namespace with a quota. Protects the queue of the others. */
+  quotaWaitingParts: 20_000,
 } as const;

@@ -1,6 +1,5 @@
 /**
- * A rate limit: allows `burst` actions at once, and one more in every period of `oneEachMs`. It
- * limits what unauthenticated clients can cause.
+ * A rate limit: allows `burst` actions at once, and one more in every period of `oneEachMs`.
  */
 export class TokenBucket {
   readonly #burst: number;
@@ -19,15 +18,18 @@ export class TokenBucket {
     this.#filledAtMs = init.nowMs;
   }
 
-  /**
-   * Whether the action is allowed now. A clock that is set back neither adds nor removes tokens.
-   */
+  /** Whether the action is allowed now. */
   take(nowMs: number): boolean {
+    if (this.waitMs(nowMs) > 0) return false;
+    this.#tokens -= 1;
+    return true;
+  }
+
+  /** Until an action is allowed. A clock that is set back neither adds nor removes tokens. */
+  waitMs(nowMs: number): number {
     const passedMs = Math.max(0, nowMs - this.#filledAtMs);
     this.#tokens = Math.min(this.#burst, this.#tokens + passedMs / this.#oneEachMs);
     this.#filledAtMs = nowMs;
-    if (this.#tokens < 1) return false;
-    this.#tokens -= 1;
-    return true;
+    return Math.max(0, 1 - this.#tokens) * this.#oneEachMs;
   }
 }

@@ -3,12 +3,14 @@
  * in registry.ts; the API, its document, the command line and completion are made from what a kind
  * says of itself.
  */
+
 import type * as z from 'zod/mini';
 import type { Permission } from '../access/permissions.ts';
 import type { ClientRequest } from '../model/requests.ts';
 import type { SecretCipher } from '../model/secrets.ts';
 import type { ResourceView } from '../model/views.ts';
 import type { Changes, RequestAnswer } from '../orchestrator/changes.ts';
+import type { ResourceRecord } from '../orchestrator/records.ts';
 import type { OrchestratorState } from '../orchestrator/state.ts';
 import type { ViewContext } from '../orchestrator/views.ts';
 import type { Impact } from './impact.ts';
@@ -95,7 +97,7 @@ export interface ResourceKind<
 export interface ResourceRules<Spec = unknown> {
   apply(
     state: OrchestratorState,
-    declaration: Declaration<Spec>,
+    declaration: Declaration<Spec> & Pick<ResourceRecord, 'folderBytes'>,
     atMs: number,
     changes: Changes,
   ): RequestAnswer;

@@ -166,6 +166,16 @@ const table = {
     message: 'Limit reached',
     hint: 'The limits are in docs/limits.md.',
   },
+  quota_exceeded: {
+    status: 409,
+    message: 'Quota exceeded',
+    hint: 'Free resources in the namespace, or ask an administrator for more. "tendril describe namespace NAME" shows the use.',
+  },
+  rate_limited: {
+    status: 429,
+    message: 'Too many requests',
+    hint: 'Wait for the time in the header Retry-After, or ask an administrator for a higher rate limit.',
+  },
   impossible: {
     status: 422,
     message: 'No known machine meets the requirements',

@@ -40,6 +40,7 @@ export const UPLINK_VERSION = 1;
 
 const session = z.string().check(z.minLength(1), z.maxLength(64));
 const version = z.int().check(z.minimum(0));
+const copyCount = z.int().check(z.minimum(0));
 const heartbeatMs = z.int().check(z.minimum(100), z.maximum(3_600_000));
 const instanceId = z.string().check(z.regex(ID_PATTERN));
 
@@ -105,6 +106,8 @@ export const instanceReportSchema = z.strictObject({
    * failed. Older parents do not know it.
    */
   updateFailures: z.optional(z.int().check(z.minimum(0))),
+  /** With an instance for each place: how many a cluster has, and would have without a quota. */
+  copies: z.optional(z.strictObject({ present: copyCount, wanted: copyCount })),
   /** While its assignment has the order of a live migration. */
   migration: z.optional(migrationReportSchema),
 });
@@ -149,6 +152,8 @@ export const assignmentSchema = z.strictObject({
    * to clusters with the feature `tasks`.
    */
   replaces: z.optional(instanceId),
+  /** For a cluster, with an instance for each place: how many a quota allows there. */
+  allowedCopies: z.optional(copyCount),
   /** During a live migration. Only children with the feature `runtimes` run virtual machines. */
   migration: z.optional(migrationOrderSchema),
 });
@@ -314,10 +319,12 @@ export type DownMessage = z.output<typeof downMessageSchema>;
  */
 export function encodeMessage(message: UpMessage | DownMessage): string {
   if (message.type !== 'desired') return JSON.stringify(message);
-  const set = message.set.map(({ id, migration, replaces, restart, service, spec }) => ({
-    ...{ id, service, spec: writeSpec(spec) },
-    ...{ migration, replaces, restart },
-  }));
+  const set = message.set.map(
+    ({ allowedCopies, id, migration, replaces, restart, service, spec }) => ({
+      ...{ id, service, spec: writeSpec(spec) },
+      ...{ allowedCopies, migration, replaces, restart },
+    }),
+  );
   const tasks = message.tasks && withStoredPrograms(message.tasks);
   return JSON.stringify({ ...message, set, tasks });
 }

@@ -35,6 +35,8 @@ export type ClientRequest =
       readonly name: string;
       readonly labels: Readonly<Record<string, string>>;
       readonly spec: unknown;
+      /** Of an Artifact that is a folder: the size of its files, as the orchestrator has them. */
+      readonly folderBytes?: number | undefined;
     }
   /** Several topologies, which are changed together. */
   | {

@@ -5,6 +5,7 @@
 
 import { must, unreachable } from '../base/assert.ts';
 import type { DecidedBy, DecisionCause, PlacementFacts } from '../model/decisions.ts';
+import { exceedsQuota } from '../quotas/allowed-copies.ts';
 import {
   applyUserDecision,
   countAddition,
@@ -48,6 +49,10 @@ export function applyDecision(
   changes: Changes,
 ): void {
   const { atMs } = decider;
+  if (exceedsQuota(state, decision)) {
+    changes.capacityFreed = true;
+    return;
+  }
   switch (decision.do) {
     case 'create':
       createInstance(state, decision, decider, changes);

@@ -1,8 +1,10 @@
 /** Applies the request of a client, by the handler for its type. */
-import { ok } from '../base/result.ts';
+
+import { ok, refused } from '../base/result.ts';
 import { RULES } from '../kinds/rules.ts';
 import { applyTopologies, dissolveTopology } from '../kinds/topology/rules.ts';
 import type { ClientRequest } from '../model/requests.ts';
+import { findQuotaRefusal } from '../quotas/check-request.ts';
 import { moveReplica, registerReplica, setReplicaRole } from './apply-replicas.ts';
 import type { Changes, RequestAnswer } from './changes.ts';
 import {
@@ -83,6 +85,8 @@ export function applyRequest(
 ): RequestAnswer {
   const missing = findMissingNamespace(state, request);
   if (missing !== undefined) return refuseRequest('namespace_missing', missing);
+  const overQuota = findQuotaRefusal(state, request);
+  if (overQuota !== null) return refused(overQuota);
   // The table has the handler for exactly this type of request.
   const handle = HANDLERS[request.type] as RequestHandler<ClientRequest['type']>;
   return handle(state, request, changes, atMs);

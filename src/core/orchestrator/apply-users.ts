@@ -32,11 +32,12 @@ export function applyUserDecision(
   switch (decision.do) {
     case 'setShare': {
       const { share: before = 1, unconfirmedShare = 0 } = instance;
+      const { share = Infinity } = decision;
       const mayRun = Math.max(before, unconfirmedShare);
-      if (decision.share < before) instance.reducedAtMs = atMs;
-      if (decision.share > before) instance.raisedAtMs = atMs;
+      if (share < before) instance.reducedAtMs = atMs;
+      if (share > before) instance.raisedAtMs = atMs;
       instance.share = decision.share;
-      instance.unconfirmedShare = mayRun > decision.share ? mayRun : undefined;
+      instance.unconfirmedShare = mayRun > share ? mayRun : undefined;
       reviseAssignment(state, instance, changes);
       break;
     }

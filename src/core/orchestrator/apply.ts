@@ -10,6 +10,7 @@ import { limits } from '../base/limits.ts';
 import type { SentAssignment } from '../model/messages.ts';
 import type { ClientRequest } from '../model/requests.ts';
 import { changeOf, isSameProgram } from '../model/spec-change.ts';
+import { quotaLookup } from '../quotas/namespace-use.ts';
 import { applyTaskStep } from '../tasks/steps.ts';
 import { applyAlertStep } from './alerts.ts';
 import { applyDecision } from './apply-decision.ts';
@@ -86,11 +87,7 @@ function applyCommand(
       for (const step of command.steps) applyFormationStep({ state, atMs, changes }, step);
       return;
     case 'tasks':
-      for (const step of command.steps)
-        if (step.do === 'begin') startScheduled(state, step.task, changes, atMs);
-        else
-          applyTaskStep({ queue: state.tasks, atMs, changes: changes.tasks, store: state }, step);
-      startFollowers(state, changes, atMs);
+      applyTaskSteps(state, command.steps, atMs, changes);
       return;
     case 'alert':
       for (const step of command.steps) applyAlertStep(state, step, atMs, changes);
@@ -118,6 +115,20 @@ function applyCommand(
     default:
       unreachable(command);
   }
+}
+
+function applyTaskSteps(
+  state: OrchestratorState,
+  steps: Extract<Command, { type: 'tasks' }>['steps'],
+  atMs: number,
+  changes: Changes,
+): void {
+  const quotas = quotaLookup(state);
+  const context = { queue: state.tasks, atMs, changes: changes.tasks, store: state, quotas };
+  for (const step of steps)
+    if (step.do === 'begin') startScheduled(state, step.task, changes, atMs);
+    else applyTaskStep(context, step);
+  startFollowers(state, changes, atMs);
 }
 
 /** Decision records name the request that has led to them. */
@@ -196,6 +207,7 @@ function applyParentDesired(
       // The parent wants it again before the last instance was gone, repeats itself, or has changed
       // settings.
       if (service.deleting) service.deleting = false;
+      service.allowedCopies = assignment.allowedCopies;
       changeParentSpec(state, service, assignment, changes);
       passOrderOn(state, service, assignment.migration, changes);
     } else {
@@ -208,6 +220,7 @@ function applyParentDesired(
         spec,
         atMs,
       });
+      added.allowedCopies = assignment.allowedCopies;
       added.migration = assignment.migration;
       added.parentRestart = assignment.restart;
       added.replaces = assignment.replaces && parentKey(assignment.replaces);

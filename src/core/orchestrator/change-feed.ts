@@ -8,7 +8,7 @@ export interface ChangeListener {
   /** A service has to be reconciled because of the time, while its views are the same. */
   serviceDue(key: string): void;
   /** There is another reason than before why an instance of the service has no place. */
-  refusalsChanged(service: string, instance: string): void;
+  refusalsChanged(service: string, instance?: string): void;
   serviceRemoved(key: string): void;
   instanceChanged(id: string): void;
   instanceRemoved(id: string): void;
@@ -42,7 +42,7 @@ export class ChangeFeed implements ChangeListener {
     for (const listener of this.#listeners) listener.serviceDue?.(key);
   }
 
-  refusalsChanged(service: string, instance: string): void {
+  refusalsChanged(service: string, instance?: string): void {
     for (const listener of this.#listeners) listener.refusalsChanged?.(service, instance);
   }
 

@@ -13,6 +13,7 @@ import { type InstanceReport, NO_ROOM, reportedReason } from '../model/messages.
 import type { ContentsReport } from '../model/node-contents.ts';
 import type { Summary } from '../model/summary.ts';
 import { isLackOfRoom } from '../placement/explain.ts';
+import { copiesOf } from '../quotas/allowed-copies.ts';
 import type { ParentReports } from '../tasks/parent-reports.ts';
 import { type ChildStatus, isSameExceptLoad } from '../uplink/uplink-session.ts';
 import type { ChangeFeed } from './change-feed.ts';
@@ -268,7 +269,12 @@ function upwardReport(
   if (service.deleting) return { ...blank, state: 'STOPPING', reason: '' };
   const spec = must(service.specs.get(service.generation), 'present spec');
   if (isForEachPlace(spec))
-    return { ...blank, ...stateOfPlaces(service, context), ...newestFailure(service, context) };
+    return {
+      ...blank,
+      ...stateOfPlaces(service, context),
+      ...newestFailure(service, context),
+      copies: copiesOf(service, context),
+    };
   const best = context.state
     .instancesOf(service.key)
     .filter((instance) => instance.leaving === null)

@@ -88,8 +88,14 @@ export type Decision =
     }
   /** It runs, so its volumes have data that later instances need. */
   | { readonly do: 'keepVolumes'; readonly instance: string }
-  /** The number of copies that a cluster may run. */
-  | { readonly do: 'setShare'; readonly instance: string; readonly share: number }
+  /** The number of copies that a cluster may run. Undefined: no quota limits them any more. */
+  | {
+      readonly do: 'setShare';
+      readonly instance: string;
+      readonly share: number | undefined;
+      /** The cluster has that many already. */
+      readonly isReported?: true | undefined;
+    }
   /** The cluster has confirmed it, and runs no more than that. */
   | { readonly do: 'confirmShare'; readonly instance: string }
   /** All instances have this version and are ready. */

@@ -75,7 +75,7 @@ export class OrchestratorContext {
         this.#viewChanged('service', key);
       },
       refusalsChanged: (service, instance) => {
-        this.#instanceChanged(instance);
+        if (instance !== undefined) this.#instanceChanged(instance);
         this.#viewChanged('service', service);
       },
       instanceChanged: (id) => this.#instanceChanged(id),

@@ -3,11 +3,13 @@
  * not possible, they contain the whole desired state. Each version is used once (S3), so a long
  * list can be split at any version.
  */
+
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import type { DesiredMessage, SentAssignment } from '../model/messages.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { type PlaceValues, withClusterValues } from '../model/templates.ts';
+import { hasLimitedCopies } from '../quotas/allowed-copies.ts';
 import type { ObservedChild } from './observed-child.ts';
 import { isForEachPlace } from './places.ts';
 import { assignedVersion, type ChildState, type InstanceRecord } from './records.ts';
@@ -34,6 +36,7 @@ export function assignmentFor(
     service: service.service,
     spec: isCluster ? specForCluster(instance, spec) : spec,
     ...(isCluster && canReplace && old && isReplacedThere ? { replaces: old.id } : {}),
+    ...(isCluster && hasLimitedCopies(state, service) && { allowedCopies: instance.share ?? 1 }),
     ...(instance.migration && { migration: instance.migration }),
   };
   const { restartedAt: restart = Number.POSITIVE_INFINITY } = service;

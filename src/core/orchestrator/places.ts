@@ -6,12 +6,14 @@
  *  Q1. Each place has at most one instance, besides its successor.
  *  Q2. No instance stays at a child that does not meet `placement`, or that is being drained.
  */
+
 import { reportedReason } from '../model/messages.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import type { Summary } from '../model/summary.ts';
 import { nameOfVariant } from '../model/variant-schema.ts';
 import { explainPermanently } from '../placement/explain.ts';
 import type { Candidate } from '../placement/requirement.ts';
+import { adjustAllowedCopies, countFreeCopies } from '../quotas/allowed-copies.ts';
 import { mayHaveWork } from './children.ts';
 import type { PlacementDemand } from './demands.ts';
 import type { ChildState } from './records.ts';
@@ -87,11 +89,18 @@ export function matchPlaces(plan: ServicePlan): void {
     } else covered.add(place);
   }
   if (isRecreating(plan)) return;
+  let free = countFreeCopies(plan.context.state, plan.service);
+  const waiting: string[] = [];
   for (const [place, need] of places) {
     if (!plan.mayPlaceMore) return;
     if (need !== 'open' || covered.has(place)) continue;
-    plan.create(place === OWN_NODES ? plan.lostWithoutSuccessor() : null, { place });
+    const lost = place === OWN_NODES ? plan.lostWithoutSuccessor() : null;
+    if (lost === null && free === 0) waiting.push(place);
+    else plan.create(lost, { place });
+    if (lost === null && free > 0) free -= 1;
   }
+  plan.context.waitForQuota(waiting);
+  adjustAllowedCopies(plan, free);
 }
 
 /** Why a service has no place at all. */

@@ -3,10 +3,12 @@
  * needs. A full round places nothing more, so services may have to wait for the next one. Stops are
  * not limited.
  */
+
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import type { RefusalView } from '../model/views.ts';
+import { waitingPlacesKey } from '../quotas/allowed-copies.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { Decision } from './commands.ts';
 import type { GroupFeatures } from './group-features.ts';
@@ -90,6 +92,7 @@ export class ReconcileQueue {
     this.#updating.delete(service);
     this.#forEachPlace.delete(service);
     this.#waiting.delete(service);
+    this.#refusals.delete(waitingPlacesKey(service));
   }
 
   get refusals(): ReadonlyMap<string, readonly RefusalView[]> {
@@ -169,6 +172,7 @@ export class ReconcileQueue {
         fitsInPlaceOf: (successor, old) => this.#fitsInPlaceOf(successor, old),
         isAwaitingScores: () => this.#scores?.isWaiting(key) ?? false,
         placesOf: (spec) => this.#placer.placesOf(spec),
+        waitForQuota: (places) => this.#waitForQuota(key, places),
         problemOf: (instance) => stateOf(instance, viewed).reason,
         placementBudget,
       });
@@ -221,6 +225,14 @@ export class ReconcileQueue {
     this.#refusals.set(request.instance, found.error);
     this.#feed.refusalsChanged(service, request.instance);
     return null;
+  }
+
+  #waitForQuota(service: string, places: readonly string[]): void {
+    const key = waitingPlacesKey(service);
+    const refusals = places.map((child) => ({ child, kind: 'quota', detail: '' }));
+    if (this.#sameRefusals(refusals, this.#refusals.get(key) ?? [])) return;
+    this.#refusals.set(key, refusals);
+    this.#feed.refusalsChanged(service);
   }
 
   /** Stopping the old instance does not help if the policy module excludes its child. */

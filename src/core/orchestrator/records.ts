@@ -65,6 +65,8 @@ export interface ServiceRecord {
   restartedAt?: number | undefined;
   /** For a service of the parent: the key of the service that it replaces here. */
   replaces?: string | undefined;
+  /** For a service of the parent: see `SentAssignment.allowedCopies`. */
+  allowedCopies?: number | undefined;
   /** For a service of the parent: the last restart in its assignment. */
   parentRestart?: number | undefined;
   /** For a service of the parent: its part in a live migration that the parent has decided. */
@@ -112,6 +114,8 @@ export interface ResourceRecord {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly spec: unknown;
+  /** Of an Artifact that is a folder: the size of its files. */
+  readonly folderBytes?: number | undefined;
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
 }
@@ -172,7 +176,7 @@ export interface InstanceRecord {
   readonly place?: string | undefined;
   /** Undefined: the operator has asked for this instance. */
   readonly addition?: Addition | undefined;
-  /** On a cluster, for a self-organising service: how many copies it may run. */
+  /** On a cluster: how many copies it may run, if `max` or a quota limits them. */
   share?: number | undefined;
   /** The earlier share, which counts until the cluster has confirmed a smaller one. */
   unconfirmedShare?: number | undefined;

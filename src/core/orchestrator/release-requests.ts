@@ -5,7 +5,7 @@ import { changeOf } from '../model/spec-change.ts';
 import type { ServiceRecord } from './records.ts';
 import { type RequestHandler, refuseRequest } from './request-handler.ts';
 import type { OrchestratorState } from './state.ts';
-import { addVersion, dropUnusedSpecs, returnTo, specOf, versionBeforePresent } from './versions.ts';
+import { addVersion, dropUnusedSpecs, returnTo, rollbackTarget, specOf } from './versions.ts';
 
 export const rollbackService: RequestHandler<'rollbackService'> = (
   state,
@@ -15,10 +15,7 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
 ) => {
   const service = userServiceNamed(state, name);
   if (!service) return refuseRequest('not_found', `service ${name}`);
-  const target =
-    to === undefined
-      ? versionBeforePresent(service)
-      : service.versions?.find(({ generation }) => generation === to);
+  const target = rollbackTarget(service, to);
   if (!target)
     return refuseRequest(
       'not_found',

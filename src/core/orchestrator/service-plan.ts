@@ -42,6 +42,8 @@ export interface ReconcileContext {
   readonly problemOf: (instance: InstanceRecord) => string;
   /** Where a service needs an instance that has one for each place. */
   readonly placesOf: (spec: ServiceSpec) => Places;
+  /** These places get no instance until a quota has room. */
+  readonly waitForQuota: (places: readonly string[]) => void;
   /** For self-organising services. */
   readonly users: UserContext;
   readonly isParentConnected: boolean;

@@ -94,7 +94,7 @@ export const deleteService: RequestHandler<'deleteService'> = (state, { name }, 
 };
 
 /** A self-organising service keeps its number of instances. The operator declares the first one. */
-function replicasAfter(service: ServiceRecord | undefined, spec: ServiceSpec): number {
+export function replicasAfter(service: ServiceRecord | undefined, spec: ServiceSpec): number {
   const { selfOrganising } = spec;
   if (!selfOrganising) return replicasOf(spec);
   const present = service?.specs.get(service.generation);

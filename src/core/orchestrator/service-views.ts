@@ -7,6 +7,7 @@ import type { ServiceSpec } from '../model/service.ts';
 import { changedFields } from '../model/spec-change.ts';
 import type { ServicePhase, ServiceView, VersionView } from '../model/views.ts';
 import { bootNamesOf } from '../model/vm.ts';
+import { explainWaitingCopies } from '../quotas/allowed-copies.ts';
 import { isUpdatingCopies } from './copy-updates.ts';
 import { explainNoPlace, isForEachPlace } from './places.ts';
 import type { InstanceRecord, ServiceRecord, VersionRecord } from './records.ts';
@@ -28,7 +29,8 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     owner: service.owner,
     generation: service.generation,
     phase,
-    reason: reason || context.published.problemOf(service.key),
+    reason:
+      reason || explainWaitingCopies(service, context) || context.published.problemOf(service.key),
     wanted,
     running,
     createdAtMs: service.createdAtMs,
@@ -134,7 +136,11 @@ function phaseOf(
       reason: isEverywhere && !isForUser ? reasonOfUpdate(service, current, context) : reason,
     };
   }
-  if (isEverywhere && wanted === 0) return { phase: 'REQUESTED', reason: explainNoPlace(present) };
+  if (isEverywhere && wanted === 0)
+    return {
+      phase: 'REQUESTED',
+      reason: explainWaitingCopies(service, context) || explainNoPlace(present),
+    };
   if (isEverywhere) return phaseOfPlaces(current, context);
   const notReady = states.filter((one) => one.state === 'RUNNING' && !one.isReady);
   // A move has no successor yet while the policy module is asked.

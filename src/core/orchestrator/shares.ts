@@ -38,7 +38,7 @@ function countShared(plan: ServicePlan, copiesOf: (instance: InstanceRecord) => 
   const shares = new Map<string, number>();
   let instances = 0;
   for (const decision of plan.decisions)
-    if (decision.do === 'setShare') shares.set(decision.instance, decision.share);
+    if (decision.do === 'setShare') shares.set(decision.instance, decision.share ?? 1);
     else if (decision.do === 'create' && decision.replaces === null) instances += 1;
   let additional = 0;
   for (const instance of plan.kept) {
@@ -52,7 +52,7 @@ function countShared(plan: ServicePlan, copiesOf: (instance: InstanceRecord) => 
   return Math.max(instances, plan.service.replicas) + additional;
 }
 
-function mostCopiesOf({ share = 1, unconfirmedShare = 0 }: InstanceRecord): number {
+export function mostCopiesOf({ share = 1, unconfirmedShare = 0 }: InstanceRecord): number {
   return Math.max(share, unconfirmedShare);
 }
 
@@ -94,7 +94,9 @@ export function canAddCopies(
 ): boolean {
   return (
     Math.abs(context.nowMs - raisedAtMs) < UNUSED_FOR_MS ||
-    decisions.some((one) => one.do === 'setShare' && one.instance === id && one.share > share)
+    decisions.some(
+      (one) => one.do === 'setShare' && one.instance === id && (one.share ?? 1) > share,
+    )
   );
 }
 
@@ -122,7 +124,8 @@ export function confirmShares(plan: ServicePlan): void {
     if (unconfirmedShare === undefined || child === null || !observations.hasSession(child))
       continue;
     const version = observations.children.get(child)?.version ?? 0;
-    const copies = observations.reportOf(instance)?.usage?.copies;
+    const report = observations.reportOf(instance);
+    const copies = report?.usage?.copies ?? report?.copies?.present;
     if (version >= assignedVersion(instance) && copies !== undefined && copies <= share)
       plan.decisions.push({ do: 'confirmShare', instance: instance.id });
   }

@@ -1,11 +1,14 @@
 /** Where tasks run that are bound to a place, and which parts cannot run here at all. */
+
 import { limits } from '../base/limits.ts';
 import { reportedReason } from '../model/messages.ts';
 import type { PartView, RunView } from '../model/run-view.ts';
+import { quotaLookup, quotaOf } from '../quotas/namespace-use.ts';
 import { meetsDemand, type TaskChild } from '../tasks/plan-leases.ts';
 import { attemptId, OWN_NODES, type RunPlaces, type TaskRun } from '../tasks/records.ts';
 import { runView } from '../tasks/run-views.ts';
 import type { TaskStep } from '../tasks/steps.ts';
+import { explainQuotaWait, quotaNamespaceOf } from '../tasks/task-quotas.ts';
 import { demandOf, type TaskDemand, type WaitingPart } from '../tasks/waiting-parts.ts';
 import type { OrchestratorContext } from './context.ts';
 import { type Heard, isSilent, lostAfterMs } from './failure-detection.ts';
@@ -57,7 +60,9 @@ function reasonToWait(context: ViewContext, run: TaskRun): string | null {
   if (!waiting) return null;
   const { rules } = context.state.tasks.workOf(run);
   const demand = demandOf(context.state.tasks.workOf(run), waiting);
-  if (taskChildren(context, () => 0).some((child) => mayAccept(child, demand))) return null;
+  const one = { run, part: waiting, index: run.parts.indexOf(waiting) };
+  if (taskChildren(context, () => 0).some((child) => mayAccept(child, demand)))
+    return explainQuotaWait(quotaLookup(context.state), one, demand.need);
   const needs = [...(rules.select ? [rules.select] : []), ...devicesOf(demand)];
   return `no node is connected that has ${[...needs, `the runtime ${demand.runtime}`].join(' and ')}`;
 }
@@ -80,7 +85,15 @@ export function placesOfRun(
   const [nodes, clusters] = [namesOf('node'), namesOf('cluster')];
   if (work.rules.parallel === 'per-cluster')
     return { places: [...(nodes.length > 0 ? [OWN_NODES] : []), ...clusters] };
-  return { places: [...nodes, ...clusters].slice(0, limits.taskParts), clusters };
+  const places = [...nodes, ...clusters].slice(0, limits.taskParts);
+  if (!quotaOf(state, quotaNamespaceOf(run) ?? '')) return { places, clusters };
+  const sizes = able
+    .filter(({ kind }) => kind === 'cluster')
+    .map(({ name, summary }) => [
+      name,
+      Math.max(1, Math.min(summary.nodes, work.rules.rolling ?? Infinity)),
+    ]);
+  return { places, clusters, nodes: Object.fromEntries(sizes) };
 }
 
 /** Parts that no child can run, and parts of the parent that it should give to another child. */

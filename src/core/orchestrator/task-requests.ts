@@ -2,6 +2,7 @@
  * Starts runs: for clients, at the times of schedules, and after other tasks. A run has the configs
  * and secrets of the moment when it was started.
  */
+
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import { namespaceOfId } from '../base/namespaces.ts';
@@ -9,6 +10,7 @@ import { ok, type Result, refused } from '../base/result.ts';
 import type { RequestRefusal, RunRequest } from '../model/requests.ts';
 import { type DeclaredTask, workOf } from '../model/task.ts';
 import type { TaskWork } from '../model/task-messages.ts';
+import { findQuotaRefusal } from '../quotas/check-request.ts';
 import type { NewRun } from '../tasks/task-queue.ts';
 import type { Changes } from './changes.ts';
 import { explainMissing, missingContents, withContents } from './contents.ts';
@@ -89,7 +91,9 @@ function startDeclared(
   changes: Changes,
   atMs: number,
 ): void {
-  const run = prepareRun(state, { id: state.tasks.newRunId(task), name: task }, []);
+  const request = { id: state.tasks.newRunId(task), name: task };
+  const refusal = findQuotaRefusal(state, { type: 'submitRuns', runs: [request], works: [] });
+  const run = refusal ? refused(refusal) : prepareRun(state, request, []);
   if (run.ok && state.tasks.open < limits.taskRuns) state.tasks.add(run.value, atMs, changes.tasks);
   else
     changes.event(`task/${task}`, `not started: ${run.ok ? 'limit' : run.error.what}`, 'warning');

@@ -3,9 +3,11 @@
  * room. As for services (I1), one round is in flight at a time, so a busy leader decides about many
  * tasks at once.
  */
+
 import { limits } from '../base/limits.ts';
 import { firstThatFit } from '../model/result-size.ts';
 import type { TaskReport } from '../model/task-messages.ts';
+import { quotaLookup } from '../quotas/namespace-use.ts';
 import { planLeases, type TaskChild } from '../tasks/plan-leases.ts';
 import { attemptId } from '../tasks/records.ts';
 import type { BeginTask, TaskStep } from '../tasks/steps.ts';
@@ -108,7 +110,11 @@ export class TaskRounds implements Rounds {
     return [
       ...steps,
       ...this.#runsToPlace(known),
-      ...planLeases(tasks, connected, steps, { most: limits.taskLeases, nowMs }),
+      ...planLeases(tasks, connected, steps, {
+        most: limits.taskLeases,
+        nowMs,
+        quotas: quotaLookup(state),
+      }),
       ...partsToGiveUp(this.#context, known), // of those that are not leased now
     ];
   }

@@ -159,10 +159,11 @@ export function lastWorking({ versions, generation }: ServiceRecord): VersionRec
 }
 
 /**
- * The version to which `tendril rollback` returns without a number: the last one with another
+ * The version to which `tendril rollback` returns. Without a number: the last one with another
  * program that worked, or else that has not failed.
  */
-export function versionBeforePresent(service: ServiceRecord): VersionRecord | undefined {
+export function rollbackTarget(service: ServiceRecord, to?: number): VersionRecord | undefined {
+  if (to !== undefined) return versionOf(service, to);
   const present = must(service.specs.get(service.generation), 'present spec');
   const others = (service.versions ?? []).filter(
     (version) =>

@@ -2,6 +2,7 @@
  * Chooses children for the parts that wait: in the order of their ranks, each to a child with room
  * for it. A part that fits nowhere lets smaller ones pass.
  */
+
 import { must } from '../base/assert.ts';
 import { Heap, type HeapItem } from '../base/heap.ts';
 import { add, fits, loadOf, subtract, ZERO } from '../capacity/vectors.ts';
@@ -11,6 +12,7 @@ import { type ResourceVector, UNCLEAR } from '../model/summary.ts';
 import { attemptId, OWN_NODES } from './records.ts';
 import type { TaskStep } from './steps.ts';
 import type { TaskQueue } from './task-queue.ts';
+import { PlannedUse, type QuotaLookup } from './task-quotas.ts';
 import { comesBefore, type TaskDemand, type WaitingPart } from './waiting-parts.ts';
 
 export interface TaskChild extends LabelledChild {
@@ -53,15 +55,17 @@ export function planLeases(
   queue: TaskQueue,
   children: readonly TaskChild[],
   before: readonly TaskStep[],
-  { most, nowMs }: { readonly most: number; readonly nowMs: number },
+  { most, nowMs, quotas }: { most: number; nowMs: number; quotas: QuotaLookup },
 ): TaskStep[] {
   const freed = freedBy(queue, before);
   const rooms = children.map((child) => roomOf(queue, child, freed.get(child.name) ?? ZERO));
   const byName = new Map(rooms.map((room) => [room.child.name, room]));
   const lines = new Heap(linesOf(queue), (a, b) => comesBefore(a.first, b.first));
+  const planned = new PlannedUse(quotas);
   let comparisons = 0;
   let count = 0;
   for (let line = lines.pop(); line && count < most; line = lines.pop()) {
+    if (!planned.allows(line.first, line.first.demand.need)) continue;
     if (line.rooms === null) {
       comparisons += line.first.demand.place ? 1 : rooms.length;
       if (comparisons > COMPARISONS_MAX && comparisons > rooms.length) break;
@@ -72,6 +76,7 @@ export function planLeases(
       if (nowMs - line.first.run.createdAtMs > ROOM_KEPT_AFTER_MS) keepRoom(line.first, byName);
       continue;
     }
+    planned.add(line.first, line.first.demand.need);
     count += 1;
     const next = line.rest.next();
     if (next.done) continue;

@@ -18,6 +18,8 @@ export interface PartRecord {
   readonly place?: string | undefined;
   /** Its place is a cluster, which runs it on several nodes. */
   isCluster?: true | undefined;
+  /** On how many nodes of that cluster it runs at the same time, for a quota. */
+  nodes?: number | undefined;
   /** The child that leases the newest attempt. */
   child?: string | undefined;
   /**
@@ -46,6 +48,8 @@ export interface RunPlaces {
   readonly places: readonly string[];
   /** Those of `places` that run it on several nodes. */
   readonly clusters?: readonly string[];
+  /** See `PartRecord.nodes`. By cluster, and only in a namespace with a quota. */
+  readonly nodes?: Readonly<Record<string, number>> | undefined;
 }
 
 export interface TaskRun {

@@ -2,6 +2,7 @@
  * The decisions of a leader about tasks, and how they change the queue. `applyTaskStep` checks
  * again whether each still holds, and skips what does not.
  */
+
 import { unreachable } from '../base/assert.ts';
 import { backOffMs } from '../base/back-off.ts';
 import type { EndState } from '../model/task.ts';
@@ -10,6 +11,7 @@ import type { TaskChanges } from './changes.ts';
 import { OWN_NODES, type PartOfRun, type RunPlaces, type TaskRun } from './records.ts';
 import { type OutputsStore, storeOutputs } from './store-outputs.ts';
 import { attemptsOf, type TaskQueue } from './task-queue.ts';
+import { explainQuotaWait, type QuotaLookup } from './task-quotas.ts';
 
 export type TaskStep =
   /** `attempts`: the ids that the new attempts get. */
@@ -45,6 +47,7 @@ export interface TaskStepContext {
   readonly atMs: number;
   readonly changes: TaskChanges;
   readonly store: OutputsStore;
+  readonly quotas: QuotaLookup;
 }
 
 /** A task that ends its nodes must not do so for ever. */
@@ -57,7 +60,8 @@ export function applyTaskStep(context: TaskStepContext, step: TaskStep): void {
     case 'lease':
       for (const id of step.attempts) {
         const one = queue.find(id);
-        if (one && isWaiting(one) && one.attempt === one.part.attempt + 1)
+        if (!one || !isWaiting(one) || one.attempt !== one.part.attempt + 1) continue;
+        if (explainQuotaWait(context.quotas, one, queue.needOf(one)) === null)
           queue.lease(one, step.child, changes);
       }
       return;
@@ -195,10 +199,10 @@ function recordReport(context: TaskStepContext, child: string, report: TaskRepor
 
 /** The output files of a task of the parent become objects there. */
 function store(context: TaskStepContext, run: TaskRun, child: string, report: TaskReport) {
-  const { atMs, queue, store: objects } = context;
+  const { atMs, queue, quotas, store: objects } = context;
   return run.isOfParent
     ? null
-    : storeOutputs(objects, queue.workOf(run).rules, child, report, atMs);
+    : storeOutputs(objects, queue.workOf(run).rules, child, report, { atMs, quotas });
 }
 
 function failed(context: TaskStepContext, one: PartOfRun, child: string, report: TaskReport): void {

@@ -1,9 +1,13 @@
 /** The output files of tasks become objects of the orchestrator that got the request (ADR 0030). */
+
 import type { ObjectTable } from '../artifacts/object-table.ts';
 import { limits } from '../base/limits.ts';
+import { namespaceOfKey } from '../base/namespaces.ts';
+import { explainScarcity, NO_USE } from '../capacity/quota-use.ts';
 import type { FileBlob } from '../model/artifact.ts';
 import { keyAt, type ObjectValue, objectKeySchema } from '../model/object.ts';
 import type { TaskReport, TaskRules } from '../model/task-messages.ts';
+import type { QuotaLookup } from './task-quotas.ts';
 
 /** All files that a result names. */
 export function filesOf({ outputs = [], places = [] }: TaskReport): FileBlob[] {
@@ -22,7 +26,7 @@ export function storeOutputs(
   { outputs: declared }: TaskRules,
   child: string,
   report: TaskReport,
-  atMs: number,
+  { atMs, quotas }: { readonly atMs: number; readonly quotas: QuotaLookup },
 ): string | null {
   const values = new Map<string, ObjectValue>();
   for (const { node, outputs = [] } of report.places ?? [report]) {
@@ -36,6 +40,12 @@ export function storeOutputs(
   const added = [...values.keys()].filter((key) => objects.get(key) === undefined).length;
   if (objects.size + added > limits.objects)
     return `its output files cannot be stored: the limit of ${limits.objects} objects is reached`;
+  for (const namespace of new Set([...values.keys()].map(namespaceOfKey))) {
+    const found = quotas(namespace);
+    const growth = { ...NO_USE, disk: objects.growthIn(namespace, [...values.values()]) };
+    const scarcity = found && explainScarcity(found.quota, found.use, growth);
+    if (scarcity) return `its output files exceed the quota of ${namespace}, ${scarcity}`;
+  }
   for (const value of values.values())
     if (objects.get(value.key)?.sha256 !== value.sha256) objects.set(value, atMs);
   return null;

@@ -146,7 +146,7 @@ export class TaskQueue {
     changes.runs.add(run.id);
   }
 
-  #addParts(run: TaskRun, count: number, { clusters, places }: RunPlaces): void {
+  #addParts(run: TaskRun, count: number, { clusters, nodes, places }: RunPlaces): void {
     const { rolling } = this.workOf(run).rules;
     for (let index = 0; index < count; index += 1) {
       const place = places[index];
@@ -155,7 +155,9 @@ export class TaskQueue {
       run.open += 1;
       if (rolling === undefined) this.#queue({ run, index, part });
       else part.isHeld = true;
-      if (place !== undefined && clusters?.includes(place)) part.isCluster = true;
+      if (place === undefined || !clusters?.includes(place)) continue;
+      part.isCluster = true;
+      part.nodes = nodes?.[place];
     }
     if (rolling !== undefined) this.#beginHeld(run, rolling);
   }

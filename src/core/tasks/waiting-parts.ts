@@ -1,7 +1,8 @@
 /**
- * The parts that wait for a child, best first. Parts with the same demand are in one heap: if the
- * first of them fits nowhere, the others do not fit either.
+ * The parts that wait for a child, best first. Parts with the same namespace and demand are in one
+ * heap: if the first of them fits nowhere, or exceeds the quota, so do the others.
  */
+
 import { Heap, type HeapItem } from '../base/heap.ts';
 import { requirementOf } from '../capacity/vectors.ts';
 import { parseSelector, type Selector } from '../formation/selector.ts';
@@ -10,6 +11,7 @@ import type { RuntimeName } from '../model/service.ts';
 import type { ResourceVector } from '../model/summary.ts';
 import type { TaskWork } from '../model/task-messages.ts';
 import type { PartOfRun, PartRecord } from './records.ts';
+import { quotaNamespaceOf } from './task-quotas.ts';
 
 /** What a part needs from a child. Parts with the same `key` need the same. */
 export interface TaskDemand {
@@ -60,36 +62,47 @@ function demandOfWork(work: TaskWork): TaskDemand {
 }
 
 export class WaitingParts {
-  readonly #byDemand = new Map<string, Heap<WaitingPart>>();
+  /** By namespace and demand. */
+  readonly #heaps = new Map<string | null, Map<string, Heap<WaitingPart>>>();
   #size = 0;
 
   get size(): number {
     return this.#size;
   }
 
-  /** One heap for each demand. */
-  heaps(): Iterable<Heap<WaitingPart>> {
-    return this.#byDemand.values();
+  *heaps(): Iterable<Heap<WaitingPart>> {
+    for (const byDemand of this.#heaps.values()) yield* byDemand.values();
+  }
+
+  countIn(namespace: string): number {
+    const heaps = [...(this.#heaps.get(namespace)?.values() ?? [])];
+    return heaps.reduce((sum, { size }) => sum + size, 0);
   }
 
   clear(): void {
-    this.#byDemand.clear();
+    this.#heaps.clear();
     this.#size = 0;
   }
 
   add(part: WaitingPart): void {
     this.#size += 1;
-    const heap = this.#byDemand.get(part.demand.key);
+    const namespace = quotaNamespaceOf(part.run);
+    const byDemand = this.#heaps.get(namespace) ?? new Map<string, Heap<WaitingPart>>();
+    this.#heaps.set(namespace, byDemand);
+    const heap = byDemand.get(part.demand.key);
     if (heap) heap.push(part);
-    else this.#byDemand.set(part.demand.key, new Heap([part], comesBefore));
+    else byDemand.set(part.demand.key, new Heap([part], comesBefore));
   }
 
   remove(part: WaitingPart): void {
-    const heap = this.#byDemand.get(part.demand.key);
-    if (!heap) return;
+    const namespace = quotaNamespaceOf(part.run);
+    const byDemand = this.#heaps.get(namespace);
+    const heap = byDemand?.get(part.demand.key);
+    if (!byDemand || !heap) return;
     this.#size -= 1;
     heap.remove(part);
-    if (heap.size === 0) this.#byDemand.delete(part.demand.key);
+    if (heap.size === 0) byDemand.delete(part.demand.key);
+    if (byDemand.size === 0) this.#heaps.delete(namespace);
   }
 }
 

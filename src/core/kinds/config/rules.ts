@@ -37,7 +37,7 @@ export function contentsRules<Spec extends ForNodes>({
   hasSameContents,
 }: ContentsKind<Spec>): ResourceRules<Spec> {
   return {
-    apply(state, { name, labels, spec }, atMs, changes) {
+    apply(state, { folderBytes, name, labels, spec }, atMs, changes) {
       const present = state.resource(kind, name);
       const isSame = present !== undefined && hasSameContents(present.spec as Spec, spec);
       if (isSame && isEqual(present.labels, labels)) return ok({ effect: 'unchanged', name });
@@ -60,6 +60,7 @@ export function contentsRules<Spec extends ForNodes>({
         name,
         labels,
         spec: isSame ? present.spec : spec,
+        ...(folderBytes !== undefined && { folderBytes }),
         createdAtMs: present?.createdAtMs ?? atMs,
         updatedAtMs: atMs,
       };

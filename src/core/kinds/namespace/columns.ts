@@ -1,8 +1,24 @@
+import { formatQuotaAmount, type QuotaResource } from '../../model/quota.ts';
 import { formatLabels, type KindColumn } from '../kind.ts';
 import type { NamespaceView } from './schema.ts';
 
+/** `2/8`: the use and the quota. */
+function useOf(resource: QuotaResource): KindColumn<NamespaceView>['value'] {
+  return ({ spec, use }) =>
+    [use[resource], spec.quota?.[resource] ?? []]
+      .flat()
+      .map((amount) => formatQuotaAmount(resource, amount))
+      .join('/');
+}
+
 export const namespaceColumns: readonly KindColumn<NamespaceView>[] = [
   { head: 'SERVICES', value: ({ services }) => String(services) },
+  { head: 'INSTANCES', value: useOf('instances') },
+  { head: 'CPU', value: useOf('cpu') },
+  { head: 'MEMORY', value: useOf('memory') },
+  { head: 'DISK', wide: true, value: useOf('disk') },
+  { head: 'TASKS', value: useOf('tasks') },
+  { head: 'NODES', wide: true, value: useOf('nodes') },
   { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
   { head: 'AGE', value: ({ createdAtMs }) => ({ sinceMs: createdAtMs }) },
 ];

@@ -1,6 +1,7 @@
 import { DEFAULT_NAMESPACE } from '../../base/namespaces.ts';
 import type { ResourceRecord } from '../../orchestrator/records.ts';
 import type { OrchestratorState } from '../../orchestrator/state.ts';
+import { explainExcess, useOf } from '../../quotas/namespace-use.ts';
 import type { ResourceKind } from '../kind.ts';
 import { namespaceColumns } from './columns.ts';
 import { findNamespace, servicesIn } from './rules.ts';
@@ -41,6 +42,7 @@ export const namespaceKind: ResourceKind<NamespaceSpec, NamespaceView> = {
     return record ? namespaceView(record, state) : null;
   },
   impact: () => [],
+  warning: ({ name, spec }, { state }) => explainExcess(state, name, spec.quota),
 };
 
 function namespaceView(
@@ -48,6 +50,7 @@ function namespaceView(
   state: OrchestratorState,
 ): NamespaceView {
   const services = servicesIn(state, name).length;
+  const use = useOf(state, name);
   // Parsed when it was applied.
-  return { name, labels, createdAtMs, updatedAtMs, services, spec: spec as NamespaceSpec };
+  return { name, labels, createdAtMs, updatedAtMs, services, use, spec: spec as NamespaceSpec };
 }

@@ -13,6 +13,7 @@ import { ok } from '../../base/result.ts';
 import type { ResourceRecord, ServiceRecord } from '../../orchestrator/records.ts';
 import { refuseRequest } from '../../orchestrator/request-handler.ts';
 import type { OrchestratorState } from '../../orchestrator/state.ts';
+import { explainExcess } from '../../quotas/namespace-use.ts';
 import type { ResourceRules } from '../kind.ts';
 import { REFERENCE_FIELDS } from '../references.ts';
 import { DEFAULT_NAMESPACE_SPEC, type NamespaceSpec } from './schema.ts';
@@ -32,6 +33,10 @@ export const namespaceRules: ResourceRules<NamespaceSpec> = {
     state.putResource({ kind: KIND, name, labels, spec, createdAtMs, updatedAtMs: atMs });
     changes.changedResources.add(`${KIND}/${name}`);
     changes.event(`namespace/${name}`, present ? 'changed' : 'created');
+    const excess = explainExcess(state, name, spec.quota);
+    if (excess !== null) changes.event(`namespace/${name}`, excess, 'warning');
+    // Their limits and their reasons to wait depend on the quota.
+    for (const { key } of servicesIn(state, name)) changes.changedServices.add(key);
     return ok({ effect: present ? 'changed' : 'created', name });
   },
 
@@ -58,6 +63,10 @@ export function findNamespace(state: OrchestratorState, name: string): ResourceR
   const { createdAtMs } = state;
   const spec = DEFAULT_NAMESPACE_SPEC;
   return { kind: KIND, name, labels: {}, spec, createdAtMs, updatedAtMs: createdAtMs };
+}
+
+export function rateLimitOf(state: OrchestratorState, name: string): NamespaceSpec['rateLimit'] {
+  return (state.resource(KIND, name)?.spec as NamespaceSpec | undefined)?.rateLimit;
 }
 
 /** Without those that the parent has placed here. */

@@ -1,10 +1,15 @@
 /** A Namespace: the resources of one team (ADR 0041). */
+
 import * as z from 'zod/mini';
 import { labelsSchema } from '../../model/labels.ts';
 import { namespaceNameSchema } from '../../model/names.ts';
+import { quotaSchema, quotaUseSchema, rateLimitSchema } from '../../model/quota.ts';
 import { API_VERSION } from '../../model/service.ts';
 
-const namespaceSpecSchema = z.strictObject({});
+const namespaceSpecSchema = z.strictObject({
+  quota: z.optional(quotaSchema),
+  rateLimit: z.optional(rateLimitSchema),
+});
 export type NamespaceSpec = z.output<typeof namespaceSpecSchema>;
 
 export const namespaceSchema = z.strictObject({
@@ -24,6 +29,8 @@ export const namespaceViewSchema = z.strictObject({
   updatedAtMs: z.number(),
   /** How many services are declared in it. */
   services: z.int(),
+  /** What counts against its quota. */
+  use: quotaUseSchema,
   spec: namespaceSpecSchema,
 });
 export type NamespaceView = z.output<typeof namespaceViewSchema>;

@@ -1,0 +1,42 @@
+/** Sends a request again after the time that the answer 429 names. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { Exit } from '../exit-codes.ts';
+import { RateLimited } from './failures.ts';
+
+/** Other clients of the namespace may get the tokens first. The command gives up after this time. */
+const WAIT_MAX_MS = 60_000;
+
+interface Patience {
+  /** A limit of the user. */
+  readonly retryMs?: number | undefined;
+  readonly waiting?: (reason: string) => void;
+}
+
+export class RateLimitWaiter {
+  readonly #patience: Patience;
+  readonly #ended: AbortSignal;
+  /** A command with many requests says it once. */
+  #hasAnnounced = false;
+
+  constructor(patience: Patience, ended: AbortSignal) {
+    this.#patience = patience;
+    this.#ended = ended;
+  }
+
+  async send<T>(request: () => Promise<T>): Promise<T> {
+    const { retryMs = WAIT_MAX_MS, waiting } = this.#patience;
+    for (let waitedMs = 0; ; ) {
+      try {
+        return await request();
+      } catch (error) {
+        if (!(error instanceof RateLimited) || waitedMs + error.waitMs > retryMs) throw error;
+        if (!this.#hasAnnounced) waiting?.(`${error.message}; waiting`);
+        this.#hasAnnounced = true;
+        waitedMs += error.waitMs;
+        await delay(error.waitMs, undefined, { signal: this.#ended }).catch(() => {
+          throw new Exit('interrupted');
+        });
+      }
+    }
+  }
+}

@@ -1,0 +1,99 @@
+/** `tendril quota NAMESPACE [RESOURCE=AMOUNT...]` */
+import type { Command } from 'commander';
+import { namespaceKind } from '../../core/kinds/namespace/kind.ts';
+import {
+  type NamespaceSpec,
+  type NamespaceView,
+  namespaceSchema,
+} from '../../core/kinds/namespace/schema.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { formatQuotaAmount, QUOTA_RESOURCES } from '../../core/model/quota.ts';
+import { validate } from '../../core/model/validation.ts';
+import { withClient } from '../connect.ts';
+import { refuse } from '../manifest/apply-all.ts';
+import { addExamples } from '../options.ts';
+import { formatTable } from '../output/table.ts';
+import { printable, type Shell } from '../shell.ts';
+import { writtenResource } from '../written-service.ts';
+
+const NAMES: readonly string[] = [...QUOTA_RESOURCES, 'rate', 'burst'];
+
+export function register(program: Command, shell: Shell): void {
+  const command = program
+    .command('quota')
+    .description(
+      'Shows what a namespace uses of its quota, or changes the quota and the rate limit. ' +
+        `A quota stops nothing that runs.\n\nNames: ${NAMES.join(', ')}. rate is in requests a second.`,
+    )
+    .argument('<namespace>', 'name of the namespace')
+    .argument('[changes...]', 'NAME=AMOUNT, or NAME=none for no limit');
+  addExamples(
+    command,
+    'tendril quota shop',
+    'tendril quota shop cpu=4 memory=8Gi instances=20 rate=50',
+    'tendril quota shop instances=none',
+  ).action(async (name: string, words: string[], _flags: unknown, called: Command) => {
+    const amounts = new Map(words.map(parseChange));
+    await withClient(shell, called, async (client) => {
+      const read = () => client.resource(namespaceKind, name) as Promise<NamespaceView>;
+      if (amounts.size > 0) {
+        const { labels, spec } = await read();
+        const changed = writtenResource('Namespace', name, {
+          labels,
+          spec: withAmounts(spec, amounts),
+        });
+        const resource = validate(namespaceSchema, changed);
+        if (!resource.ok) {
+          const details = resource.error.map(({ message, path }) => ({
+            field: String(path.at(-1)),
+            message,
+          }));
+          throw new CodedError('invalid_request', '', details);
+        }
+        const results = await client.apply([resource.value], { dryRun: false });
+        refuse(results, []);
+        const warning = results[0]?.warning;
+        if (warning) shell.stderr.write(`warning: namespace/${name}: ${printable(warning)}\n`);
+      }
+      shell.stdout.write(formatUse(await read()));
+    });
+  });
+}
+
+function parseChange(word: string): readonly [string, unknown] {
+  const [name = '', amount = ''] = word.split('=');
+  if (!NAMES.includes(name) || amount === '')
+    throw new CodedError(
+      'invalid_request',
+      `${JSON.stringify(word)} is not NAME=AMOUNT with one of ${NAMES.join(', ')}`,
+    );
+  if (amount === 'none') return [name, undefined];
+  return [name, Number.isNaN(Number(amount)) ? amount : Number(amount)];
+}
+
+function withAmounts(spec: NamespaceSpec, amounts: ReadonlyMap<string, unknown>): object {
+  const { rate, burst, ...quota } = {
+    ...spec.quota,
+    rate: spec.rateLimit?.requestsPerSecond,
+    burst: spec.rateLimit?.burst,
+    ...Object.fromEntries(amounts),
+  };
+  const hasQuota = Object.values(quota).some((amount) => amount !== undefined);
+  const hasRateLimit = rate !== undefined || amounts.get('burst') !== undefined;
+  return {
+    ...spec,
+    quota: hasQuota ? quota : undefined,
+    rateLimit: hasRateLimit ? { requestsPerSecond: rate, burst } : undefined,
+  };
+}
+
+function formatUse({ spec: { quota, rateLimit }, use }: NamespaceView): string {
+  const rows = QUOTA_RESOURCES.map((resource) => {
+    const most = quota?.[resource];
+    const limit = most === undefined ? 'none' : formatQuotaAmount(resource, most);
+    return [resource, formatQuotaAmount(resource, use[resource]), limit];
+  });
+  if (rateLimit) rows.push(['rate', '', `${rateLimit.requestsPerSecond} a second`]);
+  if (rateLimit?.burst) rows.push(['burst', '', String(rateLimit.burst)]);
+  return formatTable({ head: ['RESOURCE', 'USED', 'LIMIT'], rows });
+}

@@ -1,0 +1,63 @@
+/**
+ * The rate limits of namespaces, as token buckets in the memory of one replica (ADR 0043).
+ *
+ *  RL1. Only users who are bound to a namespace take its tokens. So other users cannot use them up.
+ *  RL2. A refused request takes no token.
+ *  RL3. A user with a grant for everything has no limit, and can always change the limits.
+ */
+import { isEqual } from '../base/equal.ts';
+import { TokenBucket } from '../base/token-bucket.ts';
+import type { RateLimit } from '../model/quota.ts';
+import type { Principal } from './principal.ts';
+
+/** By default, a bucket holds the requests of this time. */
+const BURST_S = 10;
+
+export interface RateRefusal {
+  readonly namespace: string;
+  readonly requestsPerSecond: number;
+  /** Until the bucket has a token. */
+  readonly waitMs: number;
+}
+
+export class RateLimits {
+  readonly #limitOf: (namespace: string) => RateLimit | undefined;
+  readonly #buckets = new Map<string, { limit: RateLimit; bucket: TokenBucket }>();
+
+  constructor(limitOf: (namespace: string) => RateLimit | undefined) {
+    this.#limitOf = limitOf;
+  }
+
+  /**
+   * Null: the request may go on. `named`: the namespaces that it names. If it names none of its
+   * user, it counts in all of them.
+   */
+  take({ grants }: Principal, named: () => readonly string[], nowMs: number): RateRefusal | null {
+    if (grants.some(({ namespaces }) => namespaces === null)) return null;
+    const bound = [...new Set(grants.flatMap(({ namespaces }) => namespaces ?? []))];
+    const names = bound.length > 1 ? named() : [];
+    const own = bound.filter((namespace) => names.includes(namespace));
+    const limited = (own.length > 0 ? own : bound).flatMap((namespace) => {
+      const found = this.#bucketOf(namespace, nowMs);
+      return found ? { namespace, ...found } : [];
+    });
+    for (const { bucket, limit, namespace } of limited) {
+      const waitMs = bucket.waitMs(nowMs);
+      if (waitMs > 0) return { namespace, requestsPerSecond: limit.requestsPerSecond, waitMs };
+    }
+    for (const { bucket } of limited) bucket.take(nowMs);
+    return null;
+  }
+
+  #bucketOf(namespace: string, nowMs: number) {
+    const limit = this.#limitOf(namespace);
+    const known = this.#buckets.get(namespace);
+    if (known && isEqual(known.limit, limit)) return known;
+    this.#buckets.delete(namespace);
+    if (limit === undefined) return null;
+    const { requestsPerSecond, burst = Math.ceil(BURST_S * requestsPerSecond) } = limit;
+    const bucket = new TokenBucket({ burst, oneEachMs: 1_000 / requestsPerSecond, nowMs });
+    this.#buckets.set(namespace, { limit, bucket });
+    return { limit, bucket };
+  }
+}

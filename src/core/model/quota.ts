@@ -1,0 +1,57 @@
+/** What a namespace may use, and how many requests it may get (docs/quotas.md). */
+import * as z from 'zod/mini';
+import {
+  BYTES_PATTERN,
+  CORES_PATTERN,
+  formatBytes,
+  formatCores,
+  parseBytes,
+  parseCores,
+  roundBytes,
+} from '../base/quantity.ts';
+import { quantity } from './fields.ts';
+
+export const QUOTA_RESOURCES = ['cpu', 'memory', 'disk', 'instances', 'tasks', 'nodes'] as const;
+export type QuotaResource = (typeof QUOTA_RESOURCES)[number];
+
+const cores = quantity(parseCores, CORES_PATTERN, 'an amount of CPU such as 4 or 500m', 0, 1e9);
+const bytes = quantity(parseBytes, BYTES_PATTERN, 'an amount such as 512Mi or 8Gi', 0, 2 ** 53);
+const count = z.int('expected a whole number').check(z.minimum(0, 'at least 0'));
+
+/** A resource that is left out has no limit. */
+export const quotaSchema = z.strictObject({
+  cpu: z.optional(cores),
+  memory: z.optional(bytes),
+  disk: z.optional(bytes),
+  instances: z.optional(count),
+  /** Parts of runs at the same time. */
+  tasks: z.optional(count),
+  /** Nodes of the pool in its topologies. */
+  nodes: z.optional(count),
+});
+export type Quota = z.output<typeof quotaSchema>;
+
+/** A token bucket. */
+export const rateLimitSchema = z.strictObject({
+  requestsPerSecond: z.number().check(z.minimum(0.1), z.maximum(1e6)),
+  /** How many requests may arrive at once. Default: those of ten seconds. */
+  burst: z.optional(z.int().check(z.minimum(1), z.maximum(1e7))),
+});
+export type RateLimit = z.output<typeof rateLimitSchema>;
+
+/** In the units of a quota: cores, bytes and counts. */
+export const quotaUseSchema = z.record(z.enum(QUOTA_RESOURCES), z.number());
+export type QuotaUse = Readonly<z.output<typeof quotaUseSchema>>;
+
+/** For people: `500m`, `1.5Gi`, `3`. */
+export function formatQuotaAmount(resource: QuotaResource, amount: number): string {
+  if (resource === 'cpu') return formatCores(amount);
+  if (resource !== 'memory' && resource !== 'disk') return String(amount);
+  const exact = formatBytes(amount);
+  return exact.length <= 'xxxxMi'.length ? exact : roundBytes(amount);
+}
+
+/** The resources of which `use` has more than the quota. */
+export function exceededResources(quota: Quota, use: QuotaUse): QuotaResource[] {
+  return QUOTA_RESOURCES.filter((resource) => use[resource] > (quota[resource] ?? Infinity));
+}

@@ -1,0 +1,118 @@
+/**
+ * Quotas for services with an instance for each place. New nodes add instances without a request,
+ * also in clusters that are cut off. So an instance on a cluster has a share, as that of a
+ * self-organising service has: the number of copies that the cluster may run (QU4). The cluster
+ * reports how many it wants, and divides its share among its own children in the same way.
+ */
+import { must } from '../base/assert.ts';
+import { namespaceOf } from '../base/namespaces.ts';
+import { countFitting, explainScarcity } from '../capacity/quota-use.ts';
+import type { InstanceReport } from '../model/messages.ts';
+import type { Decision } from '../orchestrator/commands.ts';
+import { isForEachPlace } from '../orchestrator/places.ts';
+import type { InstanceRecord, ServiceRecord } from '../orchestrator/records.ts';
+import type { ServicePlan } from '../orchestrator/service-plan.ts';
+import { confirmShares, mostCopiesOf } from '../orchestrator/shares.ts';
+import type { OrchestratorState } from '../orchestrator/state.ts';
+import type { ViewContext } from '../orchestrator/views.ts';
+import {
+  countCopies,
+  countedInstances,
+  predecessorOf,
+  quotaOf,
+  useOf,
+  useOfCopy,
+} from './namespace-use.ts';
+
+/** Whether it has an instance for each place, and a quota limits these. */
+export function hasLimitedCopies(state: OrchestratorState, service: ServiceRecord): boolean {
+  if (!isForEachPlace(must(service.specs.get(service.generation), 'present spec'))) return false;
+  if (service.owner === 'parent') return service.allowedCopies !== undefined;
+  const { cpu, disk, instances, memory } = quotaOf(state, namespaceOf(service.key)) ?? {};
+  return (cpu ?? memory ?? disk ?? instances) !== undefined;
+}
+
+/** How many more copies the service may have. */
+export function countFreeCopies(state: OrchestratorState, service: ServiceRecord): number {
+  if (!hasLimitedCopies(state, service)) return Infinity;
+  if (service.allowedCopies !== undefined)
+    return Math.max(0, service.allowedCopies - countCopies(state, service));
+  const namespace = namespaceOf(service.key);
+  const quota = must(quotaOf(state, namespace), 'a quota');
+  return countFitting(quota, useOf(state, namespace), useOfCopy(state, service));
+}
+
+/** QU1: a request or another decision may have taken the room since the round. */
+export function exceedsQuota(state: OrchestratorState, decision: Decision): boolean {
+  if (decision.do === 'create') {
+    const service = state.services.get(decision.service);
+    return !!service && !predecessorOf(state, decision) && countFreeCopies(state, service) < 1;
+  }
+  if (decision.do !== 'setShare' || decision.isReported) return false;
+  const instance = state.instances.get(decision.instance);
+  if (!instance || predecessorOf(state, instance)) return false;
+  const service = must(state.services.get(instance.service), 'a service');
+  return (decision.share ?? 0) - mostCopiesOf(instance) > countFreeCopies(state, service);
+}
+
+/** Gives each cluster the copies that it wants, as long as some are `free`. */
+export function adjustAllowedCopies(plan: ServicePlan, free: number): void {
+  const { observations, state } = plan.context;
+  const isLimited = hasLimitedCopies(state, plan.service);
+  let left = free;
+  confirmShares(plan);
+  for (const instance of plan.kept) {
+    const { child, id, share: before } = instance;
+    if (state.children.get(child ?? '')?.record.kind !== 'cluster' || plan.stopped.has(id))
+      continue;
+    const { present = 0, wanted = before ?? 1 } = observations.reportOf(instance)?.copies ?? {};
+    const counted = mostCopiesOf(instance);
+    // The cluster has created them before it knew of the quota (QU2).
+    const isReported = present > counted || undefined;
+    const most = isReported ? present : counted + left;
+    const old = predecessorOf(state, instance);
+    const limited = old ? (old.share ?? 1) : Math.max(1, Math.min(wanted, most));
+    const share = isLimited ? limited : undefined;
+    if (share === before) continue;
+    if (isLimited && !old) left = Math.max(0, left - Math.max(0, limited - counted));
+    plan.decisions.push({ do: 'setShare', instance: id, share, isReported });
+  }
+}
+
+/** The key under which the places that wait for a quota are among the refusals. */
+export function waitingPlacesKey(service: string): string {
+  return `places/${service}`;
+}
+
+/** Here and in the clusters below. */
+export function copiesOf(
+  service: ServiceRecord,
+  context: ViewContext,
+): NonNullable<InstanceReport['copies']> {
+  const { observations, refusals, state } = context;
+  const sum = (countOf: (instance: InstanceRecord) => number) =>
+    countedInstances(state, service.key).reduce((all, instance) => all + countOf(instance), 0);
+  const reported = (instance: InstanceRecord) => observations.reportOf(instance)?.copies;
+  const presentOf = (one: InstanceRecord) =>
+    Math.max(mostCopiesOf(one), reported(one)?.present ?? 0);
+  const waiting = refusals.get(waitingPlacesKey(service.key))?.length ?? 0;
+  return {
+    present: sum(presentOf),
+    wanted: waiting + sum((one) => Math.max(presentOf(one), reported(one)?.wanted ?? 0)),
+  };
+}
+
+/** Empty if no instance of the service waits for a quota. */
+export function explainWaitingCopies(service: ServiceRecord, context: ViewContext): string {
+  const { state } = context;
+  if (service.deleting || !hasLimitedCopies(state, service)) return '';
+  const { present, wanted } = copiesOf(service, context);
+  if (wanted <= present) return '';
+  const waiting =
+    wanted - present === 1 ? '1 instance waits' : `${wanted - present} instances wait`;
+  if (service.owner === 'parent') return `${waiting} for the quota at the parent`;
+  const namespace = namespaceOf(service.key);
+  const quota = must(quotaOf(state, namespace), 'a quota');
+  const scarcity = explainScarcity(quota, useOf(state, namespace), useOfCopy(state, service));
+  return scarcity === null ? '' : `${waiting} for the quota of ${namespace}, ${scarcity}`;
+}

@@ -1,0 +1,179 @@
+/**
+ * What a namespace uses of its quota (ADR 0043). It follows from the replicated state alone. What
+ * the parent has placed here counts at the parent.
+ *
+ * Invariants:
+ *  QU1. No entry of the log raises the use of a resource to more than its quota.
+ *  QU2. A quota stops nothing. An entry that raises no exceeded resource is applied.
+ *  QU3. What may grow without a request counts with its largest size: a self-organising service, a
+ *       scaling policy, a service with variants, and an update that may be taken back.
+ *  QU4. A cluster creates no more instances for each place than its parent has allowed beforehand.
+ */
+
+import { must } from '../base/assert.ts';
+import { namespaceOf } from '../base/namespaces.ts';
+import { addUse, largestUse, NO_USE, useOfOne } from '../capacity/quota-use.ts';
+import { largestOf, requirementOf, ZERO } from '../capacity/vectors.ts';
+import { servicesIn } from '../kinds/namespace/rules.ts';
+import type { NamespaceSpec } from '../kinds/namespace/schema.ts';
+import type { ScalingPolicySpec } from '../kinds/scaling-policy/schema.ts';
+import type { BlobReference } from '../model/artifact.ts';
+import { exceededResources, formatQuotaAmount, type Quota, type QuotaUse } from '../model/quota.ts';
+import type { ServiceSpec } from '../model/service.ts';
+import { clustersOf, type TopologySpec } from '../model/topology.ts';
+import { plainSpecsOf } from '../model/variants.ts';
+import { isOpen } from '../orchestrator/formation-records.ts';
+import { isForEachPlace } from '../orchestrator/places.ts';
+import type { InstanceRecord, ResourceRecord, ServiceRecord } from '../orchestrator/records.ts';
+import { mostCopiesOf } from '../orchestrator/shares.ts';
+import type { OrchestratorState } from '../orchestrator/state.ts';
+import { lastWorking, presentVersion } from '../orchestrator/versions.ts';
+import type { QuotaLookup } from '../tasks/task-quotas.ts';
+
+export function quotaOf(state: OrchestratorState, namespace: string): Quota | undefined {
+  // Parsed when it was applied.
+  return (state.resource('Namespace', namespace)?.spec as NamespaceSpec | undefined)?.quota;
+}
+
+export function useOf(state: OrchestratorState, namespace: string): QuotaUse {
+  let use = state.tasks.leases.useOf(namespace);
+  for (const service of servicesIn(state, namespace))
+    use = addUse(use, useOfService(state, service));
+  let disk = state.objects.bytesIn(namespace);
+  for (const artifact of resourcesIn(state, 'Artifact', namespace)) disk += bytesOf(artifact);
+  return addUse(use, { ...NO_USE, disk, nodes: countNodes(state, namespace) });
+}
+
+/** Null: the namespace uses no more than this quota. */
+export function explainExcess(
+  state: OrchestratorState,
+  namespace: string,
+  quota: Quota = {},
+): string | null {
+  const use = useOf(state, namespace);
+  const amounts = exceededResources(quota, use).map((resource) => {
+    const [used, most] = [use, quota].map((of) => formatQuotaAmount(resource, of[resource] ?? 0));
+    return `${resource} ${used} of ${most}`;
+  });
+  if (amounts.length === 0) return null;
+  return `uses more than its quota (${amounts.join(', ')}); nothing stops, but this use cannot grow`;
+}
+
+/** For one round or one entry of tasks, in which only leases and objects change. */
+export function quotaLookup(state: OrchestratorState): QuotaLookup {
+  const others = new Map<string, QuotaUse>();
+  const changing = (namespace: string) => {
+    const stored = { ...NO_USE, disk: state.objects.bytesIn(namespace) };
+    return addUse(state.tasks.leases.useOf(namespace), stored);
+  };
+  return (namespace) => {
+    const quota = quotaOf(state, namespace);
+    if (!quota) return null;
+    const rest = others.get(namespace) ?? addUse(useOf(state, namespace), changing(namespace), -1);
+    others.set(namespace, rest);
+    return { quota, use: addUse(rest, changing(namespace)) };
+  };
+}
+
+export function useOfService(state: OrchestratorState, service: ServiceRecord): QuotaUse {
+  if (service.deleting) return NO_USE;
+  const specs = specsThatMayRun(state, service);
+  return useOfSpecs(specs, service.replicas, () => countCopies(state, service));
+}
+
+/** QU3. `copies`: how many instances the service has if it has one for each place. */
+export function useOfSpecs(
+  specs: readonly ServiceSpec[],
+  replicas: number,
+  copies: () => number,
+): QuotaUse {
+  const most = specs[0]?.selfOrganising?.max ?? replicas;
+  const uses = specs.map((spec) => {
+    const count = spec.selfOrganising?.max ?? (isForEachPlace(spec) ? copies() : most);
+    return addUse(NO_USE, useOfInstance(spec), count);
+  });
+  return uses.reduce(largestUse, NO_USE);
+}
+
+function useOfInstance(spec: ServiceSpec): QuotaUse {
+  return useOfOne('instances', plainSpecsOf(spec).map(requirementOf).reduce(largestOf, ZERO));
+}
+
+/** Of one more instance of a service with an instance for each place. */
+export function useOfCopy(state: OrchestratorState, service: ServiceRecord): QuotaUse {
+  return specsThatMayRun(state, service).map(useOfInstance).reduce(largestUse, NO_USE);
+}
+
+/** The present spec comes first. Then those of instances, and that to which a failure returns. */
+export function specsThatMayRun(state: OrchestratorState, service: ServiceRecord): ServiceSpec[] {
+  const generations = new Set([service.generation]);
+  if (service.specs.size > 1)
+    for (const { generation, leaving } of state.instancesOf(service.key))
+      if (leaving === null) generations.add(generation);
+  const fallback = presentVersion(service)?.outcome === 'open' ? lastWorking(service) : undefined;
+  if (fallback) generations.add(fallback.generation);
+  return [...generations].map((generation) => must(service.specs.get(generation), 'a spec'));
+}
+
+/** An instance on a cluster counts with the copies that the cluster may run. */
+export function countCopies(state: OrchestratorState, { key }: ServiceRecord): number {
+  return countedInstances(state, key).reduce((sum, instance) => sum + mostCopiesOf(instance), 0);
+}
+
+/** Of an instance and its successor, the old one counts until it is stopped. */
+export function countedInstances(state: OrchestratorState, service: string): InstanceRecord[] {
+  return state
+    .instancesOf(service)
+    .filter((one) => one.leaving === null && !predecessorOf(state, one));
+}
+
+export function predecessorOf(
+  state: OrchestratorState,
+  { replaces }: Pick<InstanceRecord, 'replaces'>,
+): InstanceRecord | undefined {
+  const old = state.instances.get(replaces ?? '');
+  return old?.leaving === null ? old : undefined;
+}
+
+/** The `bytes` of a folder are only those of its list of files. */
+export function bytesOf({ folderBytes, spec }: Pick<ResourceRecord, 'folderBytes' | 'spec'>) {
+  return folderBytes ?? (spec as BlobReference).bytes;
+}
+
+type NamedSpec = Pick<ResourceRecord, 'kind' | 'name' | 'spec'>;
+
+/** The nodes of its topologies. `changed`: as if these topologies and policies were applied. */
+export function countNodes(
+  state: OrchestratorState,
+  namespace: string,
+  changed: readonly NamedSpec[] = [],
+): number {
+  const { formations } = state;
+  const specsOf = <Spec>(kind: string) => {
+    const all = [...resourcesIn(state, kind, namespace), ...changed];
+    return new Map(all.flatMap((one) => (one.kind === kind ? [[one.name, one.spec as Spec]] : [])));
+  };
+  const policies = [...specsOf<ScalingPolicySpec>('ScalingPolicy').values()];
+  const countDeclared = (topology: string, declared: TopologySpec) =>
+    clustersOf(declared).reduce((sum, { cluster, region, spec }) => {
+      const path = `${topology}/${region}/${cluster}`;
+      const { count: present = 0 } = formations.plannedAt(path) ?? {};
+      const scaled = policies.flatMap((policy) => (policy.cluster === path ? policy.max : []));
+      const selected = spec.count === undefined ? 0 : Math.max(spec.count, present, ...scaled);
+      return sum + Object.keys(spec.nodes).length + selected;
+    }, 0);
+  let nodes = 0;
+  for (const [name, spec] of specsOf<TopologySpec>('Topology')) {
+    // A change that fails or is reverted returns to the topology before.
+    const operation = formations.operationOf(name);
+    const before =
+      operation && isOpen(operation) ? operation.before : formations.goals.get(name)?.beforeCanary;
+    const specs = before ? [spec, before.resource.spec as TopologySpec] : [spec];
+    nodes += Math.max(...specs.map((one) => countDeclared(name, one)));
+  }
+  return nodes;
+}
+
+function resourcesIn(state: OrchestratorState, kind: string, namespace: string): ResourceRecord[] {
+  return state.resourcesOf(kind).filter(({ name }) => namespaceOf(name) === namespace);
+}
