@@ -233,6 +233,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/token.ts'),
   },
   {
+    name: 'namespace',
+    group: 'Command line:',
+    summary: 'create, list and select namespaces',
+    load: () => import('./commands/namespace.ts'),
+  },
+  {
     name: 'context',
     group: 'Command line:',
     summary: 'list, add and select orchestrators',

@@ -8,6 +8,7 @@ import { ApiTransport } from './api/transport.ts';
 import { loadConfig } from './context/config-file.ts';
 import { type ConnectionFlags, chooseTarget } from './context/target.ts';
 import { DESCRIBABLE, KINDS, type KindName, parseKind, pluralOf } from './kinds.ts';
+import { namesOfKind } from './namespaces.ts';
 import type { Shell } from './shell.ts';
 import { viewSource } from './view-source.ts';
 
@@ -55,6 +56,7 @@ async function ofOption(shell: Shell, command: Command, option: Option): Promise
   if (option.argChoices) return option.argChoices;
   if (option.long === '--context')
     return (await loadConfig(shell)).contexts.map((context) => context.name);
+  if (option.long === '--namespace') return names(shell, command, 'namespace');
   if (option.long === '--service') return names(shell, command, 'service');
   if (option.long === '--cluster') return names(shell, command, 'cluster');
   if (option.long === '--to')
@@ -89,7 +91,8 @@ async function ofArgument(
 ): Promise<string[]> {
   if (argument.argChoices) return argument.argChoices;
   const group = command.parent?.name();
-  if (group === 'node' || group === 'cluster' || group === 'token')
+  if (argument.name() === 'namespaces') return names(shell, command, 'namespace');
+  if (group === 'namespace' || group === 'node' || group === 'cluster' || group === 'token')
     return names(shell, command, group);
   if (group === 'context') return (await loadConfig(shell)).contexts.map((context) => context.name);
   switch (argument.name()) {
@@ -120,7 +123,11 @@ async function names(shell: Shell, command: Command, kind: KindName): Promise<st
     const target = await chooseTarget(shell, command.optsWithGlobals<ConnectionFlags>());
     const client = new ApiClient(new ApiTransport(target, timeout.signal));
     try {
-      return (await viewSource(kind).load(client, [], undefined, [])).map((entry) => entry.name);
+      const { namespace } = client.transport;
+      const entries = await viewSource(kind).load(client, [], undefined, []);
+      return entries
+        .filter((entry) => (entry.namespace ?? namespace) === namespace)
+        .map(({ name }) => namesOfKind(kind)?.short(name) ?? name);
     } finally {
       await client.close();
     }

@@ -1,5 +1,6 @@
 /** Connects a command to its orchestrator. */
 import type { Command } from 'commander';
+import { DEFAULT_NAMESPACE } from '../core/base/namespaces.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { ApiTransport } from './api/transport.ts';
@@ -42,6 +43,18 @@ export async function withTransport<T>(
   } finally {
     await transport.close();
     await remember(shell, target, transport.servers);
+  }
+}
+
+/** For a command that needs its namespace before it connects. */
+export async function chooseNamespace(shell: Shell, command: Command): Promise<string> {
+  try {
+    const { namespace } = await chooseTarget(shell, command.optsWithGlobals<GlobalFlags>());
+    return namespace ?? DEFAULT_NAMESPACE;
+  } catch (error) {
+    // The command reports this when it connects. Errors in its files come first.
+    if (error instanceof CodedError && error.code === 'no_context') return DEFAULT_NAMESPACE;
+    throw error;
   }
 }
 

@@ -18,7 +18,6 @@ it.each([
   ['cluster inspect garching', 'tendril describe cluster NAME'],
   ['context use-context hq', 'tendril context use NAME'],
   ['get cronjobs', 'tendril get tasks'],
-  ['get svc -n shop', 'for a site: --cluster NAME'],
   ['get svc --sort-by=.name', 'sort_by'],
   ['get svc -o jsonpath={.items}', '-o json with jq'],
   ['delete svc web --wait=false', '--no-wait'],

@@ -111,12 +111,10 @@ export function nearCommandElsewhere(word: string): string | undefined {
   return lookUp(ELSEWHERE, nearest(word, Object.keys(ELSEWHERE)) ?? '');
 }
 
-const NO_NAMESPACES = 'Tendril has no namespaces; for a site: --cluster NAME; for all sites: -A';
 const USE_JQ = "use -o json with jq, for example: jq -r '.items[].name'";
 
 /** By the text that the parser quotes in its error. */
 const OPTIONS_ELSEWHERE: readonly (readonly [RegExp, string])[] = [
-  [/^(-n|--namespace|--all-namespaces)(=|$)/, NO_NAMESPACES],
   [/^--sort-by/, "pipe the table through sort, or use -o json with jq '.items | sort_by(.name)'"],
   [/^(jsonpath|go-template|custom-columns|--format)/, USE_JQ],
   [/^--wait=false$/, 'use --no-wait for delete; other commands wait only with --wait'],

@@ -4,12 +4,13 @@
  */
 
 import { limits } from '../core/base/limits.ts';
+import { namespaceOf, shortName } from '../core/base/namespaces.ts';
 import { nearest } from '../core/base/nearest.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
 import { HintedError } from './hinted-error.ts';
-import { KINDS, pluralOf } from './kinds.ts';
+import { isOfParent, KINDS, pluralOf } from './kinds.ts';
 
 /** Returns the error with an explanation, or unchanged if there is none. */
 export async function explainMissing(client: ApiClient, error: unknown): Promise<unknown> {
@@ -45,6 +46,9 @@ async function explanation(client: ApiClient, kind: string, name: string): Promi
   const services = (await client.services()).map((service) => service.name);
   if (kind === 'instance' && services.includes(name))
     return `${name} is a service. List its instances: ${client.transport.program} get instances --service ${name}`;
+  const namesake = services.find((one) => one !== name && shortName(one) === shortName(name));
+  if (kind === 'service' && namesake && !isOfParent(namesake))
+    return `${shortName(name)} exists in another namespace. Add: -n ${namespaceOf(namesake)}`;
   const gone = await fateOf(client, name);
   if (gone !== null) return gone;
   // A cluster has one service for each instance of its parent: `parent:web-1` for `web`.

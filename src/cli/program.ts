@@ -16,6 +16,8 @@ import type { Shell } from './shell.ts';
 const GLOBAL_VALUE_FLAGS = new Set([
   '--context',
   '--cluster',
+  '-n',
+  '--namespace',
   '--server',
   '--token',
   '--ca',
@@ -68,6 +70,10 @@ function programWithFlags(shell: Shell): Command {
     .option(
       '--cluster <path>',
       'work in this cluster, through the orchestrator: garching, eu/munich (TENDRIL_CLUSTER)',
+    )
+    .option(
+      '-n, --namespace <name>',
+      'work in this namespace (TENDRIL_NAMESPACE; default: that of the context)',
     )
     .option('--server <url>', 'use this orchestrator: https://HOST:PORT (TENDRIL_SERVER)')
     .option('--token <token>', 'token for the orchestrator (TENDRIL_TOKEN)')
@@ -128,7 +134,7 @@ export async function runProgram(
       program.outputHelp();
       return EXIT_CODES.ok.code;
     }
-    await program.parseAsync([...words], { from: 'user' });
+    await program.parseAsync(withTailOption(words), { from: 'user' });
     return EXIT_CODES.ok.code;
   } catch (error) {
     if (error instanceof Exit) return error.exitCode;
@@ -143,6 +149,15 @@ export async function runProgram(
     reportError(shell, error, `tendril ${calledCommand(words)} --help`);
     return error instanceof CodedError ? exitCodeOf(error.code) : EXIT_CODES.failed.code;
   }
+}
+
+/** In `logs`, `-n 20` is a number of lines, as in tail(1). A namespace begins with a letter. */
+function withTailOption(words: readonly string[]): string[] {
+  if (calledCommand(words) !== 'logs') return [...words];
+  return words.map((word, at) => {
+    if (word === '-n' && /^\d+$/.test(words[at + 1] ?? '')) return '--tail';
+    return word.replace(/^-n(?=\d+$)/, '--tail=');
+  });
 }
 
 /** Never suggested for a mistyped word, because their effect is large. */
@@ -200,7 +215,8 @@ ${codes.join('\n')}
 
 Environment:
   TENDRIL_CONFIG   file with the contexts (default: ~/.config/tendril/config.yaml)
-  TENDRIL_CONTEXT, TENDRIL_CLUSTER, TENDRIL_SERVER, TENDRIL_TOKEN, TENDRIL_CA
+  TENDRIL_CONTEXT, TENDRIL_CLUSTER, TENDRIL_NAMESPACE, TENDRIL_SERVER,
+  TENDRIL_TOKEN, TENDRIL_CA
                    the same as the global options; an option overrides its variable
   NO_COLOR         print without colours
 

@@ -4,6 +4,7 @@ import type { ApplyOutcome } from '../api/schemas.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { withClient } from './connect.ts';
 import { ownService } from './kinds.ts';
+import { fullNameIn } from './namespaces.ts';
 import type { WaitFlags } from './options.ts';
 import type { Shell } from './shell.ts';
 
@@ -15,8 +16,9 @@ export async function updateService(
   changed: string | ((client: ApiClient, name: string) => Promise<string>),
   send: (client: ApiClient, name: string) => Promise<ApplyOutcome>,
 ): Promise<void> {
-  const name = ownService(service);
+  const own = ownService(service);
   await withClient(shell, command, async (client) => {
+    const name = fullNameIn(client, 'service', own);
     const { effect } = await send(client, name);
     const message = typeof changed === 'string' ? changed : await changed(client, name);
     shell.stdout.write(`service/${name} ${effect === 'unchanged' ? effect : message}\n`);

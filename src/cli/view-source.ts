@@ -1,5 +1,8 @@
 /** For each kind: how to load its views, and how to show them as a row, a document and a name. */
+
+import { scopeOfEvent, scopeOfVolume } from '../core/access/scopes.ts';
 import { must } from '../core/base/assert.ts';
+import { namespaceOf, namespaceOfId } from '../core/base/namespaces.ts';
 import { labelsOfNode } from '../core/formation/pool.ts';
 import type { ResourceKind } from '../core/kinds/kind.ts';
 import { KINDS } from '../core/kinds/registry.ts';
@@ -19,6 +22,7 @@ import type {
 } from '../core/model/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import type { KindName } from './kinds.ts';
+import { namesOfKind } from './namespaces.ts';
 import {
   type CellContext,
   type Column,
@@ -45,6 +49,8 @@ export interface ViewEntry {
   readonly labels: readonly Labels[];
   /** For an instance: its service, whose labels it has. For a run: its task. */
   readonly service: string | null;
+  /** Null: it belongs to no namespace. */
+  readonly namespace: string | null;
   /** For YAML output. For a resource, this is its manifest. */
   document(): unknown;
   grid(context: CellContext): Grid;
@@ -75,6 +81,7 @@ interface ViewDefinition<V> {
   readonly name: (view: V) => string;
   readonly labels?: (view: V) => readonly Labels[];
   readonly service?: (view: V) => string;
+  readonly namespace?: (view: V) => string | undefined;
   readonly document?: (view: V) => unknown;
   readonly all: (
     client: ApiClient,
@@ -92,6 +99,7 @@ function sourceOf<V extends object>(definition: ViewDefinition<V>): ViewSource {
     view,
     labels: definition.labels?.(view) ?? [],
     service: definition.service?.(view) ?? null,
+    namespace: definition.namespace?.(view) ?? null,
     document: () => definition.document?.(view) ?? view,
     grid: (context) => gridOf(definition.columns, [view], context),
   });
@@ -141,6 +149,7 @@ function resourceSource(kind: ResourceKind): ViewSource {
     columns: resourceColumns(kind),
     name: (view) => view.name,
     labels: (view) => [view.labels],
+    namespace: (view) => namesOfKind(kind.singular)?.namespaceOf(view.name),
     document: (view) => writtenResource(kind.kind, view.name, view),
     all: (client) => client.resources(kind),
     one: (client, name) => client.resource(kind, name),
@@ -158,6 +167,7 @@ const SOURCES: Readonly<Record<KindName, ViewSource>> = {
     columns: instanceColumns,
     name: (view) => view.id,
     service: (view) => view.service,
+    namespace: (view) => namespaceOfId(view.id),
     all: (client, service) => client.instances(service),
     one: (client, name) => client.instance(name),
     watchKind: 'instance',
@@ -203,6 +213,7 @@ const SOURCES: Readonly<Record<KindName, ViewSource>> = {
     columns: runColumns,
     name: (view) => view.id,
     service: (view) => view.name, // its task
+    namespace: (view) => namespaceOfId(view.id),
     all: async (client) =>
       (await client.runs.list()).toSorted((a, b) => b.createdAtMs - a.createdAtMs),
     one: (client, name) => client.runs.get(name),
@@ -212,6 +223,7 @@ const SOURCES: Readonly<Record<KindName, ViewSource>> = {
   operation: sourceOf<OperationView>({
     columns: operationColumns,
     name: (view) => view.id,
+    namespace: (view) => namespaceOf(view.topology),
     all: (client) => client.operations(),
     one: (client, name) => client.operation(name),
     watchKind: null,
@@ -220,6 +232,7 @@ const SOURCES: Readonly<Record<KindName, ViewSource>> = {
   volume: sourceOf<VolumeView>({
     columns: volumeColumns,
     name: (view) => view.name,
+    namespace: (view) => scopeOfVolume(view.name).namespace,
     all: (client) => client.volumes(),
     one: (client, name) => only(client.volumes(), (view) => view.name === name, `volume ${name}`),
     watchKind: null,
@@ -236,6 +249,7 @@ const SOURCES: Readonly<Record<KindName, ViewSource>> = {
   event: sourceOf<EventView>({
     columns: eventColumns,
     name: (view) => String(view.sequence),
+    namespace: (view) => scopeOfEvent(view)?.namespace,
     all: (client) => client.events(),
     one: (client, name) =>
       only(client.events(), (view) => String(view.sequence) === name, `event ${name}`),

@@ -3,7 +3,14 @@
  * units if that loses nothing, and empty defaults are omitted.
  */
 import { formatDuration, parseDurationMs } from '../core/base/duration.ts';
+import {
+  DEFAULT_NAMESPACE,
+  FULL_NAME_PATTERN,
+  namespaceOf,
+  shortName,
+} from '../core/base/namespaces.ts';
 import { formatBytes, formatCores, parseBytes, parseCores } from '../core/base/quantity.ts';
+import { REFERENCE_FIELDS } from '../core/kinds/references.ts';
 import { API_VERSION, type ServiceSpec } from '../core/model/service.ts';
 import type { TopologySpec } from '../core/model/topology.ts';
 
@@ -21,9 +28,15 @@ export function writtenResource(
   return {
     apiVersion: API_VERSION,
     kind,
-    metadata: { name, ...(Object.keys(labels).length > 0 && { labels }) },
+    metadata: { ...writtenName(kind, name), ...(Object.keys(labels).length > 0 && { labels }) },
     spec: writtenSpecOf(kind, spec),
   };
+}
+
+function writtenName(kind: string, name: string): { name: string; namespace?: string } {
+  if (!(kind in REFERENCE_FIELDS) || !FULL_NAME_PATTERN.test(name)) return { name };
+  const namespace = namespaceOf(name);
+  return namespace === DEFAULT_NAMESPACE ? { name } : { name: shortName(name), namespace };
 }
 
 /** The API has checked the spec with the schema of this kind. */

@@ -1,5 +1,6 @@
 /** The routes for artifacts: their names, and the blobs that contain them (ADR 0030). */
 import { type ApplyOutcome, blobProgressSchema, outcomeSchema } from '../../api/schemas.ts';
+import type { ArtifactSpec } from '../../core/kinds/artifact/schema.ts';
 import type { BlobReference } from '../../core/model/artifact.ts';
 import { API_VERSION } from '../../core/model/service.ts';
 import { accept } from './accept.ts';
@@ -24,8 +25,12 @@ export class BlobClient {
   }
 
   /** Names an artifact whose contents have been sent. */
-  async name(name: string, spec: BlobReference): Promise<ApplyOutcome> {
-    const body = { apiVersion: API_VERSION, kind: 'Artifact', metadata: { name }, spec };
+  async name(
+    name: string,
+    spec: ArtifactSpec,
+    labels?: Readonly<Record<string, string>>,
+  ): Promise<ApplyOutcome> {
+    const body = { apiVersion: API_VERSION, kind: 'Artifact', metadata: { name, labels }, spec };
     return accept(
       outcomeSchema,
       await this.#transport.json('PUT', `/v1/artifacts/${name}`, { body }),

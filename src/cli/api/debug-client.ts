@@ -1,4 +1,6 @@
 /** The client's end of a debug session (docs/debugging.md). */
+
+import { fullId, fullName } from '../../core/base/namespaces.ts';
 import type { DebugControl } from '../../core/model/debug.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { controlFrame, dataFrames, END_OF_INPUT, parseFrame } from '../../formats/debug-frames.ts';
@@ -36,7 +38,7 @@ export class DebugClient {
     route: DebugRoute,
     query: URLSearchParams,
   ): Promise<DebugClient> {
-    const path = `/v1/debug/${encodeURIComponent(await withFullKind(target))}/${route}?${query}`;
+    const path = `/v1/debug/${encodeURIComponent(inNamespace(await withFullKind(target), transport.namespace))}/${route}?${query}`;
     const socket = await transport.openSocket(path, (webSocket) => new DebugSocket(webSocket));
     return new DebugClient(socket, transport.ended);
   }
@@ -102,4 +104,12 @@ async function withFullKind(target: string): Promise<string> {
   checkPrefix(target, ['instance', 'service']);
   const kind = (['instance', 'service'] as const).find((one) => nameOf(one, target) !== target);
   return kind ? `${kind}/${nameOf(kind, target)}` : target;
+}
+
+/** Without a kind, a name that ends with a number is taken for an instance. */
+function inNamespace(target: string, namespace: string): string {
+  const [, kind = '', name = ''] = /^(instance\/|service\/)?(.*)$/s.exec(target) ?? [];
+  if (name.startsWith('parent:')) return target;
+  const isInstance = kind === '' ? /-\d+(\.\d+)*$/.test(name) : kind === 'instance/';
+  return kind + (isInstance ? fullId(name, namespace) : fullName(name, namespace));
 }

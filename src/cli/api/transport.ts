@@ -18,6 +18,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ADDRESS_PATTERN, Addresses } from '../../core/base/addresses.ts';
 import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits.ts';
+import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
 import { Prng, type Random } from '../../core/base/prng.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import { REPLICAS_HEADER } from '../../core/model/leadership.ts';
@@ -124,6 +125,10 @@ export class ApiTransport {
 
   get cluster(): ClusterPath {
     return this.#target.cluster ?? [];
+  }
+
+  get namespace(): string {
+    return this.#target.namespace ?? DEFAULT_NAMESPACE;
   }
 
   /** The beginning of a command for this cluster, for hints. */

@@ -41,8 +41,8 @@ export function register(program: Command, shell: Shell): void {
     'tendril apply -f compose.yaml',
     'sed s/TAG/1.4/ web.yaml | tendril apply -f -',
   ).action(async (flags: ApplyFlags, called: Command) => {
-    const { readManifests } = await import('../manifest/read-manifests.ts');
-    const manifests = await readManifests(shell, flags.filename);
+    const { manifestsOf } = await import('../manifest/command-manifests.ts');
+    const manifests = await manifestsOf(shell, called, flags.filename);
     await withClient(shell, called, async (client) => {
       const resources = manifests.map((manifest) => manifest.resource);
       const files = flags.dryRun ? [] : manifests.flatMap(({ contentsPath }) => contentsPath ?? []);

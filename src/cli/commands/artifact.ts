@@ -1,14 +1,17 @@
-/** `tendril artifact put | get | list | rm` */
+/** `tendril artifact put | get | list | share | rm` */
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { must } from '../../core/base/assert.ts';
+import { shortName } from '../../core/base/namespaces.ts';
 import { artifactKind } from '../../core/kinds/artifact/kind.ts';
 import type { ArtifactView } from '../../core/kinds/artifact/schema.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { ApiClient } from '../api/api-client.ts';
 import { withClient } from '../connect.ts';
 import { fetchContents } from '../contents/fetch.ts';
 import { sendContents } from '../contents/send.ts';
 import { originsOf } from '../contents/sources.ts';
-import { nameOf } from '../kinds.ts';
+import { describeSharing, fullNameIn } from '../namespaces.ts';
 import { addExamples, addOutputOption } from '../options.ts';
 import type { Shell } from '../shell.ts';
 import { type GetFlags, show } from './get.ts';
@@ -22,6 +25,7 @@ export function register(program: Command, shell: Shell): void {
   registerPut(group, shell);
   registerGet(group, shell);
   registerList(group, shell);
+  registerShare(group, shell);
   registerRemove(group, shell);
 }
 
@@ -33,12 +37,41 @@ function registerPut(group: Command, shell: Shell): void {
     .argument('<path>', 'file or folder');
   addExamples(put, 'tendril artifact put model ./model.bin').action(
     (written: string, path: string, _flags: unknown, called: Command) =>
-      withClient(shell, called, async ({ blobs }) => {
-        const name = nameOf('artifact', written);
+      withClient(shell, called, async (client) => {
+        const { blobs } = client;
+        const name = fullNameIn(client, 'artifact', written);
         const origins = await originsOf(resolve(shell.cwd, path));
         const { blob } = must(origins.at(-1), 'a blob');
-        const { effect } = await sendContents(blobs, shell, origins, () => blobs.name(name, blob));
+        const spec = { ...blob, sharedWith: await sharedWithOf(client, name) };
+        const { effect } = await sendContents(blobs, shell, origins, () => blobs.name(name, spec));
         shell.stdout.write(`artifact/${name} ${effect}\n`);
+      }),
+  );
+}
+
+/** New contents do not change who may use the artifact. */
+async function sharedWithOf(client: ApiClient, name: string): Promise<string[] | undefined> {
+  try {
+    return ((await client.resource(artifactKind, name)) as ArtifactView).spec.sharedWith;
+  } catch (error) {
+    if (error instanceof CodedError && error.code === 'not_found') return undefined;
+    throw error;
+  }
+}
+
+function registerShare(group: Command, shell: Shell): void {
+  const share = group
+    .command('share')
+    .description('Sets the other namespaces that may use an artifact.')
+    .argument('<name>', 'name of the artifact')
+    .argument('[namespaces...]', 'all of them; none ends the sharing');
+  addExamples(share, 'tendril artifact share model shop blog').action(
+    (written: string, sharedWith: string[], _flags: unknown, called: Command) =>
+      withClient(shell, called, async (client) => {
+        const name = fullNameIn(client, 'artifact', written);
+        const { labels, spec } = (await client.resource(artifactKind, name)) as ArtifactView;
+        await client.blobs.name(name, { ...spec, sharedWith }, labels);
+        shell.stdout.write(`artifact/${name} ${describeSharing(sharedWith)}\n`);
       }),
   );
 }
@@ -52,9 +85,9 @@ function registerGet(group: Command, shell: Shell): void {
   addExamples(get, 'tendril artifact get model ./model.bin').action(
     (written: string, path: string | undefined, _flags: unknown, called: Command) =>
       withClient(shell, called, async (client) => {
-        const name = nameOf('artifact', written);
+        const name = fullNameIn(client, 'artifact', written);
         const { spec } = (await client.resource(artifactKind, name)) as ArtifactView;
-        await fetchContents(client.blobs, spec, resolve(shell.cwd, path ?? name));
+        await fetchContents(client.blobs, spec, resolve(shell.cwd, path ?? shortName(name)));
       }),
   );
 }
@@ -74,7 +107,7 @@ function registerRemove(group: Command, shell: Shell): void {
   addExamples(remove, 'tendril artifact rm model').action(
     (names: string[], _flags: unknown, called: Command) =>
       withClient(shell, called, async (client) => {
-        for (const name of names.map((written) => nameOf('artifact', written))) {
+        for (const name of names.map((written) => fullNameIn(client, 'artifact', written))) {
           await client.deleteResource(artifactKind, name);
           shell.stdout.write(`artifact/${name} deleted\n`);
         }

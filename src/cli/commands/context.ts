@@ -11,7 +11,7 @@ import {
   loadConfig,
   saveContext,
 } from '../context/config-file.ts';
-import { chooseTarget } from '../context/target.ts';
+import { type ConnectionFlags, checkNamespace, chooseTarget } from '../context/target.ts';
 import { HintedError } from '../hinted-error.ts';
 import { addExamples, addOutputOption } from '../options.ts';
 import { formatTable } from '../output/table.ts';
@@ -30,9 +30,10 @@ export function register(program: Command, shell: Shell): void {
   addOutputOption(list, ['table', 'json', 'name']);
   addExamples(list, 'tendril context list').action(async ({ output }: { output: string }) => {
     const { currentContext, contexts } = await loadConfig(shell);
-    const rows = contexts.map(({ name, cluster, server, servers = [server] }) => ({
+    const rows = contexts.map(({ name, cluster, namespace, server, servers = [server] }) => ({
       name,
       cluster,
+      namespace,
       server,
       servers,
       current: name === currentContext,
@@ -43,7 +44,11 @@ export function register(program: Command, shell: Shell): void {
       shell.stdout.write(
         formatTable({
           head: ['CURRENT', 'NAME', 'SERVER'],
-          rows: rows.map((row) => [row.current ? '*' : ' ', row.name, whereIs(row)]),
+          rows: rows.map((row) => [
+            row.current ? '*' : ' ',
+            row.name,
+            whereIs(row) + inNamespace(row.namespace),
+          ]),
         }),
       );
     else shell.stderr.write(`There are no contexts in ${configPath(shell)}.\n`);
@@ -51,15 +56,22 @@ export function register(program: Command, shell: Shell): void {
 
   const use = group
     .command('use')
-    .description('Selects the context for all commands without --context.')
+    .description(
+      'Selects the context for all commands without --context. With --namespace, also sets the namespace of the context.',
+    )
     .argument('<name>', 'name of the context');
-  addExamples(use, 'tendril context use garching').action(async (name: string) => {
-    await changeConfig(shell, (config) => ({
-      ...requireContext(shell, config, name),
-      currentContext: name,
-    }));
-    shell.stdout.write(`now using context ${name}\n`);
-  });
+  addExamples(use, 'tendril context use garching', 'tendril context use hq -n shop').action(
+    async (name: string, _flags: unknown, called: Command) => {
+      const namespace = checkNamespace(called.optsWithGlobals<ConnectionFlags>().namespace);
+      await changeConfig(shell, (config) => ({
+        contexts: requireContext(shell, config, name).contexts.map((context) =>
+          context.name === name && namespace !== undefined ? { ...context, namespace } : context,
+        ),
+        currentContext: name,
+      }));
+      shell.stdout.write(`now using context ${name}${inNamespace(namespace)}\n`);
+    },
+  );
 
   registerAdd(group, shell);
 
@@ -106,7 +118,12 @@ function registerAdd(group: Command, shell: Shell): void {
     const context = await withClient(shell, called, (client) =>
       newContext(shell, client, target, { name: given, isViewer: viewer === true }),
     );
-    await saveContext(context, { makeCurrent: false }, shell);
+    const { namespace } = called.optsWithGlobals<ConnectionFlags>();
+    await saveContext(
+      { ...context, ...(namespace && { namespace }) },
+      { makeCurrent: false },
+      shell,
+    );
     shell.stdout.write(`context ${context.name} added: ${whereIs(context)}\n`);
     if ((await loadConfig(shell)).currentContext !== context.name)
       shell.stdout.write(`to select it: tendril context use ${context.name}\n`);
@@ -119,6 +136,10 @@ function whereIs({
   servers = [server],
 }: Pick<Context, 'cluster' | 'server' | 'servers'>): string {
   return `${cluster === undefined ? '' : `${cluster} through `}${servers.join(', ')}`;
+}
+
+function inNamespace(namespace: string | undefined): string {
+  return namespace === undefined ? '' : `, namespace ${namespace}`;
 }
 
 function requireContext(shell: Shell, config: ConfigFile, name: string): ConfigFile {

@@ -46,7 +46,7 @@ export function register(program: Command, shell: Shell): void {
 
 /** Null for a local path. With `./` before it, a local name can contain a colon. */
 function remoteOf(written: string): RemotePath | null {
-  const [, name, path] = /^((?:[a-z]+\/)?[a-z0-9][a-z0-9.-]*):(.*)$/s.exec(written) ?? [];
+  const [, name, path] = /^((?:[a-z]+\/)?[a-z0-9][a-z0-9._-]*):(.*)$/s.exec(written) ?? [];
   return name === undefined ? null : { name, path: path || '.' };
 }
 

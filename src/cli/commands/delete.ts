@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ApiClient } from '../api/api-client.ts';
-import { withClient } from '../connect.ts';
+import { chooseNamespace, withClient } from '../connect.ts';
 import { kindElsewhere } from '../elsewhere.ts';
 import {
   findKind,
@@ -15,6 +15,7 @@ import {
   type Reference,
   resourceKind,
 } from '../kinds.ts';
+import { fullNameIn } from '../namespaces.ts';
 import { addExamples, FILES, fileOption, timeoutOption, type WaitFlags } from '../options.ts';
 import type { Shell } from '../shell.ts';
 
@@ -57,7 +58,7 @@ export function register(program: Command, shell: Shell): void {
     'tendril delete volume db/data',
   ).action(
     async (kind: string | undefined, names: string[], flags: DeleteFlags, called: Command) => {
-      const references = await referencesOf(shell, kind, names, flags.filename);
+      const references = await referencesOf(shell, called, kind, names, flags.filename);
       checkDependents(references, flags);
       await withClient(shell, called, async (client) => {
         for (const reference of references) await deleteOne(shell, client, reference, flags);
@@ -79,6 +80,7 @@ export function register(program: Command, shell: Shell): void {
 
 async function referencesOf(
   shell: Shell,
+  called: Command,
   kind: string | undefined,
   names: readonly string[],
   files: readonly string[] | undefined,
@@ -91,15 +93,16 @@ async function referencesOf(
         'invalid_request',
         'nothing to delete: use `tendril delete service NAME`, or -f FILE',
       );
+    const transport = { namespace: await chooseNamespace(shell, called) };
     return references.map(({ kind: of, name }) => ({
       kind: of,
-      name: of === 'service' ? ownService(name) : name,
+      name: fullNameIn({ transport }, of, of === 'service' ? ownService(name) : name),
     }));
   }
   if (kind !== undefined)
     throw new CodedError('invalid_request', 'use either names or -f, not both');
-  const { readManifests } = await import('../manifest/read-manifests.ts');
-  const manifests = await readManifests(shell, files);
+  const { manifestsOf } = await import('../manifest/command-manifests.ts');
+  const manifests = await manifestsOf(shell, called, files);
   // Kinds that other kinds use come last.
   const kinds = RESOURCE_KINDS.toReversed();
   return kinds.flatMap(({ kind: written, singular }) =>

@@ -6,6 +6,7 @@ import { describeChild, describeInstance, describeResource, describeService } fr
 import { describeRun } from '../describe-run.ts';
 import { describeOperation, describeTopology } from '../describe-topology.ts';
 import { DESCRIBABLE, type KindName, kindNames, parseReferences, resourceKind } from '../kinds.ts';
+import { fullNameIn } from '../namespaces.ts';
 import { addExamples } from '../options.ts';
 import type { Shell } from '../shell.ts';
 import { cellContext } from './get.ts';
@@ -28,16 +29,12 @@ export function register(program: Command, shell: Shell): void {
         const context = cellContext(shell, 'wide');
         for (const [index, reference] of references.entries()) {
           if (index > 0) shell.stdout.write('\n');
-          shell.stdout.write(await describeOne(reference));
+          shell.stdout.write(
+            await describeOne(reference.kind, fullNameIn(client, reference.kind, reference.name)),
+          );
         }
 
-        function describeOne({
-          kind: of,
-          name,
-        }: {
-          kind: KindName;
-          name: string;
-        }): Promise<string> {
+        function describeOne(of: KindName, name: string): Promise<string> {
           if (of === 'service') return describeService(client, name, context);
           if (of === 'instance') return describeInstance(client, name, context);
           if (of === 'node' || of === 'cluster') return describeChild(client, of, name, context);

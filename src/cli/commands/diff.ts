@@ -25,8 +25,8 @@ export function register(program: Command, shell: Shell): void {
     'tendril diff -f web.yaml',
     'tendril diff -f services/ && echo up to date',
   ).action(async (flags: { filename: readonly string[] }, called: Command) => {
-    const { readManifests } = await import('../manifest/read-manifests.ts');
-    const manifests = await readManifests(shell, flags.filename);
+    const { manifestsOf } = await import('../manifest/command-manifests.ts');
+    const manifests = await manifestsOf(shell, called, flags.filename);
     const results = await withClient(shell, called, (client) =>
       applyAll(
         client,

@@ -1,5 +1,6 @@
 /** `tendril get KIND [NAME...]` */
 import type { Command } from 'commander';
+import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
 import { matches as matchesLabels, type Selector } from '../../core/formation/selector.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { INSTANCE_STATES } from '../../core/model/instance-state.ts';
@@ -12,13 +13,14 @@ import {
   KINDS,
   type KindName,
   kindNames,
-  nameOf,
   parseKind,
   parseReferences,
   pluralOf,
 } from '../kinds.ts';
+import { fullNameIn, namesOfKind } from '../namespaces.ts';
 import { addExamples, addOutputOption, type OutputFormat, selectorOption } from '../options.ts';
 import type { CellContext, Grid } from '../output/columns.ts';
+import { type NamespaceLayout, withNamespace } from '../output/namespace-rows.ts';
 import { painter } from '../output/painter.ts';
 import { COLUMN_GAP, formatTable, widthsOf } from '../output/table.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
@@ -30,6 +32,8 @@ export interface GetFlags {
   readonly service?: string | undefined;
   readonly watch?: boolean;
   readonly allClusters?: boolean;
+  readonly allNamespaces?: boolean;
+  readonly namespace?: string;
   readonly requestTimeout?: number;
   /** false: `--no-headers`. */
   readonly headers?: boolean;
@@ -49,12 +53,14 @@ export function register(program: Command, shell: Shell): void {
       selectorOption,
     )
     .option('--service <name>', 'show only the instances of this service')
-    .option('-A, --all-clusters', 'also list what the clusters below have declared themselves')
+    .option('-A, --all-clusters', 'list all namespaces, and what the clusters below have declared')
+    .option('--all-namespaces', 'list all namespaces of this orchestrator only')
     .option('-w, --watch', 'print each change until Ctrl-C')
     .option('--no-headers', 'print the table without its first line');
   addExamples(
     command,
     'tendril get services',
+    'tendril get services -n shop',
     'tendril get services -A',
     'tendril get instances --service web -w',
     'tendril get nodes -o wide -l site=north',
@@ -86,16 +92,24 @@ export async function show(
   shell: Shell,
   client: ApiClient,
   kind: KindName,
-  names: readonly string[],
+  written: readonly string[],
   flags: GetFlags,
 ): Promise<void> {
   const source = viewSource(kind);
-  const service = flags.service === undefined ? undefined : nameOf('service', flags.service);
+  const { namespace } = client.transport;
+  const names = written.map((name) => fullNameIn(client, kind, name));
+  const service =
+    flags.service === undefined ? undefined : fullNameIn(client, 'service', flags.service);
   if (service !== undefined && kind !== 'instance' && kind !== 'run')
     throw new CodedError('invalid_request', '--service works only with `get instances`');
   if (flags.selector && (kind === 'token' || kind === 'event'))
     throw new CodedError('invalid_request', `a ${kind} has no labels`);
-  const filterAt = (at: ApiClient) => filterOf(at, kind, names, service, flags.selector);
+  const isEverywhere =
+    flags.allNamespaces === true || (flags.allClusters === true && flags.namespace === undefined);
+  // A name says its namespace itself.
+  const within = isEverywhere || names.length > 0 || service !== undefined ? null : namespace;
+  const filterAt = (at: ApiClient) =>
+    filterOf(at, kind, { names, service, within, selector: flags.selector });
   // The list of nodes always has those of all clusters.
   const isOfAll = flags.allClusters === true && kind !== 'node';
   if (flags.allClusters && (flags.watch || flags.output === 'yaml' || flags.output === 'name'))
@@ -103,14 +117,25 @@ export async function show(
       'invalid_request',
       '--all-clusters prints a table or JSON, once; for -w, -o yaml and -o name use --cluster NAME',
     );
-  if (flags.watch) return watch(shell, client, source, await filterAt(client), flags, kind);
+  if (flags.watch)
+    return watch(shell, client, source, await filterAt(client), flags, {
+      kind,
+      namespace,
+      hasColumn: isEverywhere,
+    });
 
   const notes: string[] = [];
   const loadAt = async (at: ApiClient, only: readonly string[]) =>
     (await source.load(at, only, service, notes)).filter(await filterAt(at));
-  let entries = isOfAll
+  const found = isOfAll
     ? await loadEverywhere(client, (at) => loadAt(at, []), flags, notes)
-    : await loadAt(client, names);
+    : (await loadAt(client, names)).map((entry) => ({ entry, cluster: null }));
+  const hasColumn =
+    isEverywhere && found.some(({ entry }) => entry.namespace !== DEFAULT_NAMESPACE);
+  let entries = found.map(({ cluster, entry }) => {
+    const named = withNamespace(entry, { kind, namespace, hasColumn });
+    return cluster === null ? named : withCluster(named, cluster);
+  });
   if (isTable(flags.output) && entries.length > ROWS_MAX) {
     notes.push(`${entries.length - ROWS_MAX} others are not shown; -o json shows all`);
     entries = entries.slice(0, ROWS_MAX);
@@ -118,7 +143,9 @@ export async function show(
   const isSingle = names.length === 1 && !isOfAll;
   shell.stdout.write(await formatEntries(shell, source, kind, entries, isSingle, flags));
   if (entries.length === 0 && isTable(flags.output))
-    shell.stderr.write(`There are no ${pluralOf(kind)}${filterText(names, flags)}.\n`);
+    shell.stderr.write(
+      `There are no ${pluralOf(kind)}${filterText(names, flags)}${placeText(kind, within)}.\n`,
+    );
   for (const note of notes) shell.stderr.write(`warning: ${printable(note)}\n`);
 }
 
@@ -127,12 +154,17 @@ function filterText(names: readonly string[], { selector }: GetFlags): string {
   return names.length > 0 ? ` named ${names.join(' or ')}` : '';
 }
 
+function placeText(kind: KindName, within: string | null): string {
+  const isWorthNaming = within !== null && within !== DEFAULT_NAMESPACE && namesOfKind(kind);
+  return isWorthNaming ? ` in the namespace ${within}` : '';
+}
+
 async function loadEverywhere(
   client: ApiClient,
   load: (client: ApiClient) => Promise<readonly ViewEntry[]>,
   { requestTimeout }: GetFlags,
   notes: string[],
-): Promise<ViewEntry[]> {
+): Promise<{ readonly entry: ViewEntry; readonly cluster: string }[]> {
   const { askAllClusters } = await import('../all-clusters.ts');
   const { answers, unanswered } = await askAllClusters(client, load, requestTimeout);
   for (const { cluster, reason } of unanswered)
@@ -141,7 +173,7 @@ async function loadEverywhere(
     answer
       // The parent lists these itself.
       .filter(({ name, service }) => cluster === '' || !isOfParent(service ?? name))
-      .map((entry) => withCluster(entry, cluster)),
+      .map((entry) => ({ entry, cluster })),
   );
 }
 
@@ -159,12 +191,18 @@ function withCluster(entry: ViewEntry, cluster: string): ViewEntry {
 
 type Matches = (entry: ViewEntry) => boolean;
 
+interface EntryFilter {
+  readonly names: readonly string[];
+  readonly service: string | undefined;
+  /** A namespace. Null: all. */
+  readonly within: string | null;
+  readonly selector: Selector | undefined;
+}
+
 async function filterOf(
   client: ApiClient,
   kind: KindName,
-  names: readonly string[],
-  service: string | undefined,
-  selector: Selector | undefined,
+  { names, selector, service, within }: EntryFilter,
 ): Promise<Matches> {
   // An instance has the labels of its service.
   const ofServices = new Map<string, Labels>();
@@ -172,6 +210,7 @@ async function filterOf(
     for (const view of await client.services()) ofServices.set(view.name, view.labels);
   return (entry) => {
     if (names.length > 0 && !names.includes(entry.name)) return false;
+    if (within !== null && (entry.namespace ?? within) !== within) return false;
     if (service !== undefined && entry.service !== service) return false;
     if (!selector) return true;
     const labels = entry.service === null ? entry.labels : [ofServices.get(entry.service) ?? {}];
@@ -250,8 +289,10 @@ async function watch(
   source: ViewSource,
   matches: Matches,
   { output, headers }: GetFlags,
-  kind: KindName,
+  layout: NamespaceLayout,
 ): Promise<void> {
+  const { kind } = layout;
+  const stateColumn = STATE_COLUMN + (layout.hasColumn && namesOfKind(kind) ? 1 : 0);
   if (source.watchKind === null)
     throw new CodedError('invalid_request', `${kind}s cannot be watched; leave out -w`);
   const known = new Map<string, ViewEntry>();
@@ -263,7 +304,7 @@ async function watch(
       const grid = gridOfEntries(source, [...known.values()], context);
       widths = widthsOf(grid);
       // Later rows should not shift the columns, so there is room for the longest state.
-      if (kind === 'instance') widths[STATE_COLUMN] = INSTANCE_STATE_WIDTH;
+      if (kind === 'instance') widths[stateColumn] = INSTANCE_STATE_WIDTH;
       const rows = headers === false ? grid.rows : [grid.head, ...grid.rows];
       if (isTable(output))
         shell.stdout.write(rows.length > 0 ? formatTable({ head: [], rows }, widths) : '');
@@ -275,9 +316,9 @@ async function watch(
     const change = source.fromChange(message);
     if (change === null) continue;
     const before = known.get(change.name);
-    const entry = change.entry ?? before;
+    const entry = change.entry ? withNamespace(change.entry, layout) : before;
     if (!entry || !matches(entry)) continue;
-    if (change.entry) known.set(change.name, change.entry);
+    if (change.entry) known.set(change.name, entry);
     else known.delete(change.name);
     if (widths === null) continue;
     if (!isTable(output)) {
@@ -287,7 +328,7 @@ async function watch(
     const [row = []] = entry.grid(context).rows;
     const cells = change.entry
       ? row
-      : row.map((cell, index) => (index === STATE_COLUMN ? 'GONE' : cell));
+      : row.map((cell, index) => (index === stateColumn ? 'GONE' : cell));
     // A longer cell widens its column for all later rows.
     const own = widthsOf({ head: [], rows: [cells] });
     widths = widths.map((width, index) => Math.max(width, own[index] ?? 0));

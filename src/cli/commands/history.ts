@@ -1,7 +1,7 @@
 /** `tendril history SERVICE` */
 import type { Command } from 'commander';
 import { withClient } from '../connect.ts';
-import { nameOf } from '../kinds.ts';
+import { fullNameIn } from '../namespaces.ts';
 import { addExamples, addOutputOption, type OutputFormat } from '../options.ts';
 import { gridOf, versionColumns } from '../output/columns.ts';
 import { formatTable } from '../output/table.ts';
@@ -20,7 +20,7 @@ export function register(program: Command, shell: Shell): void {
   addExamples(command, 'tendril history web', 'tendril history web -o wide').action(
     async (service: string, { output }: { readonly output: OutputFormat }, called: Command) => {
       const versions = await withClient(shell, called, (client) =>
-        client.versions(nameOf('service', service)),
+        client.versions(fullNameIn(client, 'service', service)),
       );
       if (output === 'json')
         shell.stdout.write(`${JSON.stringify({ items: versions }, null, 2)}\n`);

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseDurationMs } from '../../core/base/duration.ts';
-import { isName } from '../../core/base/ids.ts';
+import { FULL_NAME_PATTERN } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { InstanceState } from '../../core/model/instance-state.ts';
 import type { LogOptions } from '../../core/model/log-options.ts';
@@ -14,6 +14,7 @@ import { Exit } from '../exit-codes.ts';
 import { HintedError } from '../hinted-error.ts';
 import { checkPrefix, isOfParent, nameOf } from '../kinds.ts';
 import { fateOf } from '../missing.ts';
+import { fullNameIn } from '../namespaces.ts';
 import { addExamples, wholeNumber } from '../options.ts';
 import { painter } from '../output/painter.ts';
 import { findPreviousOf, findPreviousOfService } from '../previous-instances.ts';
@@ -40,7 +41,7 @@ export function register(program: Command, shell: Shell): void {
     )
     .argument('<name>', 'instance or service; if both exist: instance/NAME or service/NAME')
     .option('-f, --follow', 'print new output until Ctrl-C')
-    .option('-n, --tail <n>', 'start with the last N lines', wholeNumber)
+    .option('--tail <n>', 'start with the last N lines; also -n N', wholeNumber)
     .option('--since <time>', 'only newer lines: 10m, or 2026-03-01T22:00', (text) =>
       parseSince(text, shell.nowMs()),
     )
@@ -68,7 +69,7 @@ export function register(program: Command, shell: Shell): void {
         await (follow ? followService : showService)(
           client,
           shell,
-          nameOf('service', name),
+          fullNameIn(client, 'service', name),
           selection,
         );
     });
@@ -91,17 +92,18 @@ function parseSince(text: string, nowMs: number): number {
 /** null: `written` names a service. */
 async function findInstance(client: ApiClient, written: string): Promise<string | null> {
   if (nameOf('service', written) !== written || isOfParent(written)) return null;
-  const id = nameOf('instance', written);
+  const id = fullNameIn(client, 'instance', written);
+  // The id of an instance in a cluster, such as `web-1.2`, is not a valid name of a service.
+  const isNamed = nameOf('instance', written) === written && FULL_NAME_PATTERN.test(written);
+  if (isNamed && written.includes('.')) return null;
   try {
     return (await client.instance(id)).id;
   } catch (error) {
     if (!isMissing(error)) throw error;
-    // The id of an instance in a cluster, such as `web-1.2`, is not a valid name of a service.
-    const mayBeService = id === written && isName(id);
-    if (mayBeService && (await isService(client, id))) return null;
+    if (isNamed && (await isService(client, fullNameIn(client, 'service', written)))) return null;
     // Its node may still have the output of an instance that was removed.
     if ((await fateOf(client, id)) !== null) return id;
-    if (!mayBeService) throw error;
+    if (!isNamed) throw error;
     return null;
   }
 }

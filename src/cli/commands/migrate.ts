@@ -4,7 +4,7 @@ import { InvalidArgumentError } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { withClient } from '../connect.ts';
-import { nameOf } from '../kinds.ts';
+import { fullNameIn } from '../namespaces.ts';
 import { addExamples, addWaitOptions, type WaitFlags } from '../options.ts';
 import type { Shell } from '../shell.ts';
 
@@ -46,8 +46,8 @@ export function register(program: Command, shell: Shell): void {
     'tendril migrate web-3 --to garching/n2',
     'tendril migrate machine-1 --to n2 --live',
   ).action(async (instance: string, flags: MigrateFlags, called: Command) => {
-    const id = nameOf('instance', instance);
     await withClient(shell, called, async (client) => {
+      const id = fullNameIn(client, 'instance', instance);
       const { service, child, node: path } = await client.instance(id);
       const place = flags.to === undefined ? {} : await resolvePlace(client, flags.to);
       if (flags.live) return migrateLive(client, shell, id, place);

@@ -1,8 +1,9 @@
-/** `tendril object set | get | list | rm | snapshot | restore` */
+/** `tendril object set | get | list | share | rm | snapshot | restore` */
 import { resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import { limits } from '../../core/base/limits.ts';
+import { fullKey, relativeKey, shortKey } from '../../core/base/namespaces.ts';
 import { artifactKind } from '../../core/kinds/artifact/kind.ts';
 import type { ArtifactView } from '../../core/kinds/artifact/schema.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -10,7 +11,7 @@ import { withClient } from '../connect.ts';
 import { fetchContents, filesOf } from '../contents/fetch.ts';
 import { sendContents } from '../contents/send.ts';
 import { folderOrigin, originsOf } from '../contents/sources.ts';
-import { nameOf } from '../kinds.ts';
+import { describeSharing, fullNameIn } from '../namespaces.ts';
 import { addExamples, addOutputOption, wholeNumber } from '../options.ts';
 import { formatAge } from '../output/age.ts';
 import { readableBytes } from '../output/amounts.ts';
@@ -26,6 +27,7 @@ export function register(program: Command, shell: Shell): void {
   registerSet(group, shell);
   registerGet(group, shell);
   registerList(group, shell);
+  registerShare(group, shell);
   registerRemove(group, shell);
   registerSnapshot(group, shell);
   registerRestore(group, shell);
@@ -47,8 +49,14 @@ function registerSet(group: Command, shell: Shell): void {
     'tendril object set models/latest ./weights.bin',
     'tendril object set models/latest ./weights.bin --if-version 7',
   ).action(
-    (key: string, path: string, { ifVersion }: { readonly ifVersion?: number }, called: Command) =>
-      withClient(shell, called, async ({ blobs, objects }) => {
+    (
+      written: string,
+      path: string,
+      { ifVersion }: { readonly ifVersion?: number },
+      called: Command,
+    ) =>
+      withClient(shell, called, async ({ blobs, objects, transport }) => {
+        const key = fullKey(written, transport.namespace);
         const origins = await originsOf(resolve(shell.cwd, path));
         const [{ blob } = { blob: null }] = origins;
         if (!blob || blob.folder || origins.length > 1)
@@ -68,8 +76,9 @@ function registerGet(group: Command, shell: Shell): void {
     .argument('<key>', 'key of the object')
     .argument('<file>', 'file to write, or - for the output');
   addExamples(get, 'tendril object get models/latest ./weights.bin').action(
-    (key: string, path: string, _flags: unknown, called: Command) =>
-      withClient(shell, called, async ({ blobs, objects }) => {
+    (written: string, path: string, _flags: unknown, called: Command) =>
+      withClient(shell, called, async ({ blobs, objects, transport }) => {
+        const key = fullKey(written, transport.namespace);
         const { bytes, readAtMs, sha256, version } = await objects.get(key);
         const blob = { sha256, bytes, folder: false };
         const isPiped = path === '-';
@@ -89,17 +98,38 @@ function registerList(group: Command, shell: Shell): void {
     .argument('[pattern]', PATTERN, '*');
   addExamples(list, "tendril object list 'models/*'").action(
     (pattern: string, { output }: { readonly output: string }, called: Command) =>
-      withClient(shell, called, async ({ objects }) => {
-        const items = await objects.list(pattern);
-        const rows = items.map(({ bytes, key, updatedAtMs, version }) => [
-          key,
+      withClient(shell, called, async ({ objects, transport }) => {
+        const items = await objects.list(fullKey(pattern, transport.namespace));
+        const isAnyShared = items.some(({ sharedWith }) => sharedWith !== undefined);
+        const head = ['KEY', 'VERSION', 'SIZE', 'CHANGED', ...(isAnyShared ? ['SHARED WITH'] : [])];
+        const rows = items.map(({ bytes, key, sharedWith = [], updatedAtMs, version }) => [
+          relativeKey(key, transport.namespace),
           String(version),
           readableBytes(bytes),
           formatAge(shell.nowMs() - updatedAtMs),
+          ...(isAnyShared ? [sharedWith.join(',')] : []),
         ]);
         if (output === 'json') shell.stdout.write(`${JSON.stringify({ items }, null, 2)}\n`);
         else if (rows.length === 0) shell.stderr.write('There are no objects.\n');
-        else shell.stdout.write(formatTable({ head: ['KEY', 'VERSION', 'SIZE', 'CHANGED'], rows }));
+        else shell.stdout.write(formatTable({ head, rows }));
+      }),
+  );
+}
+
+function registerShare(group: Command, shell: Shell): void {
+  const share = group
+    .command('share')
+    .description('Sets the other namespaces that may read an object, also after it changes.')
+    .argument('<key>', 'key of the object')
+    .argument('[namespaces...]', 'all of them; none ends the sharing');
+  addExamples(share, 'tendril object share models/latest shop blog').action(
+    (written: string, sharedWith: string[], _flags: unknown, called: Command) =>
+      withClient(shell, called, async ({ objects, transport }) => {
+        const { bytes, key, sha256, version } = await objects.get(
+          fullKey(written, transport.namespace),
+        );
+        await objects.set([{ key, sha256, bytes, ifVersion: version, sharedWith }]);
+        shell.stdout.write(`${key} ${describeSharing(sharedWith)}\n`);
       }),
   );
 }
@@ -111,9 +141,9 @@ function registerRemove(group: Command, shell: Shell): void {
     .argument('<patterns...>', PATTERN);
   addExamples(remove, 'tendril object rm models/old', "tendril object rm '*'").action(
     (patterns: string[], _flags: unknown, called: Command) =>
-      withClient(shell, called, async ({ objects }) => {
+      withClient(shell, called, async ({ objects, transport }) => {
         for (const pattern of patterns) {
-          const { name } = await objects.delete(pattern);
+          const { name } = await objects.delete(fullKey(pattern, transport.namespace));
           shell.stdout.write(`${name} deleted\n`);
         }
       }),
@@ -128,10 +158,15 @@ function registerSnapshot(group: Command, shell: Shell): void {
     .argument('[pattern]', PATTERN, '*');
   addExamples(snapshot, "tendril object snapshot friday 'models/*'").action(
     (written: string, pattern: string, _flags: unknown, called: Command) =>
-      withClient(shell, called, async ({ blobs, objects }) => {
-        const name = nameOf('artifact', written);
-        const items = await objects.list(pattern);
-        const files = items.map(({ bytes, key, sha256 }) => ({ path: key, sha256, bytes }));
+      withClient(shell, called, async (client) => {
+        const { blobs, objects, transport } = client;
+        const name = fullNameIn(client, 'artifact', written);
+        const items = await objects.list(fullKey(pattern, transport.namespace));
+        const files = items.map(({ bytes, key, sha256 }) => ({
+          path: shortKey(key),
+          sha256,
+          bytes,
+        }));
         const origin = folderOrigin(files);
         await sendContents(blobs, shell, [origin], () => blobs.name(name, origin.blob));
         shell.stdout.write(`artifact/${name} has ${files.length} objects\n`);
@@ -147,11 +182,15 @@ function registerRestore(group: Command, shell: Shell): void {
   addExamples(restore, 'tendril object restore friday').action(
     (written: string, _flags: unknown, called: Command) =>
       withClient(shell, called, async (client) => {
-        const name = nameOf('artifact', written);
+        const name = fullNameIn(client, 'artifact', written);
         const { spec } = (await client.resource(artifactKind, name)) as ArtifactView;
         if (!spec.folder) throw new CodedError('conflict', `artifact ${name} is not a folder`);
         const files = await filesOf(client.blobs, spec);
-        const values = files.map(({ bytes, path, sha256 }) => ({ key: path, sha256, bytes }));
+        const values = files.map(({ bytes, path, sha256 }) => ({
+          key: fullKey(path, client.transport.namespace),
+          sha256,
+          bytes,
+        }));
         for (let at = 0; at < values.length; at += limits.objectsPerRequest)
           await client.objects.set(values.slice(at, at + limits.objectsPerRequest));
         shell.stdout.write(`${values.length} objects restored\n`);

@@ -8,7 +8,7 @@ import {
 } from '../../core/model/rebalance.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { withClient } from '../connect.ts';
-import { nameOf } from '../kinds.ts';
+import { fullNameIn } from '../namespaces.ts';
 import {
   addExamples,
   addOutputOption,
@@ -72,7 +72,7 @@ async function rebalance(
   name: string | undefined,
   { dryRun = false, maxMoves, output, timeout, wait }: RebalanceFlags,
 ): Promise<void> {
-  const service = name === undefined ? undefined : nameOf('service', name);
+  const service = name === undefined ? undefined : fullNameIn(client, 'service', name);
   const plan = await client.rebalance({ service, maxMoves }, { dryRun });
   const { moves } = plan;
   if (output === 'json') shell.stdout.write(`${JSON.stringify(plan, null, 2)}\n`);

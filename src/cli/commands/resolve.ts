@@ -1,7 +1,7 @@
 /** `tendril resolve SERVICE --for ADDRESS` */
 import type { Command } from 'commander';
 import { withClient } from '../connect.ts';
-import { nameOf } from '../kinds.ts';
+import { fullNameIn } from '../namespaces.ts';
 import { addExamples, addOutputOption, type OutputFormat } from '../options.ts';
 import { chosenInstanceColumns, gridOf } from '../output/columns.ts';
 import { formatTable } from '../output/table.ts';
@@ -25,7 +25,7 @@ export function register(program: Command, shell: Shell): void {
   addExamples(command, 'tendril resolve web --for 203.0.113.7').action(
     async (service: string, flags: ResolveFlags, called: Command) => {
       const chosen = await withClient(shell, called, (client) =>
-        client.resolve(nameOf('service', service), flags.for),
+        client.resolve(fullNameIn(client, 'service', service), flags.for),
       );
       shell.stdout.write(
         flags.output === 'json'

@@ -2,8 +2,9 @@
 import { basename } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { toName } from '../../core/base/ids.ts';
+import { fullId } from '../../core/base/namespaces.ts';
 import { COVERAGES } from '../../core/model/service.ts';
-import { withClient } from '../connect.ts';
+import { chooseNamespace, withClient } from '../connect.ts';
 import { filesToSend, type SentFile, withRunFiles } from '../contents/run-files.ts';
 import { addExamples, durationOption, selectorOption, wholeNumber } from '../options.ts';
 import { newRunId, setOption } from '../run-options.ts';
@@ -51,7 +52,7 @@ export function register(program: Command, shell: Shell): void {
     'tendril run -- resize.wasm photo.jpg',
   ).action(async (words: string[], flags: RunFlags, called: Command) => {
     const name = toName(basename(words[0] ?? '')) || 'run';
-    const id = newRunId(name);
+    const id = fullId(newRunId(name), await chooseNamespace(shell, called));
     const { detach, on: select, with: named = [], ...rules } = flags;
     const chosen = await programOf(shell, words);
     const spec = { ...chosen, select, ...rules };

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
 import { withClient } from '../connect.ts';
 import { ownService } from '../kinds.ts';
+import { fullNameIn } from '../namespaces.ts';
 import { addExamples, addWaitOptions, type WaitFlags } from '../options.ts';
 import type { Shell } from '../shell.ts';
 
@@ -39,8 +40,9 @@ export function register(program: Command, shell: Shell): void {
           `the number of instances is missing: tendril scale ${name} ${number || 3}`,
         );
       }
-      const name = ownService(service);
+      const own = ownService(service);
       await withClient(shell, called, async (client) => {
+        const name = fullNameIn(client, 'service', own);
         const { effect } = await client.scale(name, replicas);
         shell.stdout.write(
           `service/${name} ${effect === 'unchanged' ? 'is already ' : ''}scaled to ${replicas}\n`,

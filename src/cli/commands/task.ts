@@ -1,11 +1,12 @@
 /** `tendril task submit | get | wait | cancel | logs` */
 import type { Command } from 'commander';
+import { fullId, namespaceOf, shortName } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { RunView } from '../../core/model/run-view.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
-import { nameOf } from '../kinds.ts';
+import { fullNameIn } from '../namespaces.ts';
 import { addExamples, addOutputOption, wholeNumber } from '../options.ts';
 import { showProgress } from '../output/progress.ts';
 import { newRunId, setOption } from '../run-options.ts';
@@ -40,9 +41,9 @@ function registerSubmit(group: Command, shell: Shell): void {
     .option('-f, --follow', 'show the output, and end with its exit code');
   addExamples(submit, 'tendril task submit backup -p DAY=monday -f').action(
     async (written: string, flags: SubmitFlags, called: Command) => {
-      const name = nameOf('task', written);
-      const id = newRunId(name);
       await withClient(shell, called, async (client) => {
+        const name = fullNameIn(client, 'task', written);
+        const id = fullId(newRunId(shortName(name)), namespaceOf(name));
         await client.runs.submit([{ id, name, parameters: flags.parameter }]);
         if (flags.follow) await followRun(client, shell, id);
         else shell.stdout.write(`${id}\n`);
@@ -99,7 +100,8 @@ async function waitForRuns(
     return { outline: summary, summary, obstacles: [] };
   });
   try {
-    for (const id of runs) {
+    for (const written of runs) {
+      const id = fullNameIn(client, 'run', written);
       let run = await client.runs.get(id, WAIT_MS);
       while (run.endedAtMs === null) run = await client.runs.get(id, WAIT_MS);
       ended.push(run);
@@ -120,7 +122,8 @@ function registerCancel(group: Command, shell: Shell): void {
   addExamples(cancel, 'tendril task cancel backup-k3x9q1').action(
     (runs: string[], _flags: unknown, called: Command) =>
       withClient(shell, called, async (client) => {
-        for (const id of runs) {
+        for (const written of runs) {
+          const id = fullNameIn(client, 'run', written);
           const { effect } = await client.runs.cancel(id);
           shell.stdout.write(`${id} ${effect === 'changed' ? 'cancelled' : 'has ended already'}\n`);
         }
@@ -139,7 +142,7 @@ function registerLogs(group: Command, shell: Shell): void {
   addExamples(logs, 'tendril task logs backup-k3x9q1').action(
     (id: string, { part }: { readonly part: number }, called: Command) =>
       withClient(shell, called, async (client) => {
-        const { parts } = await client.runs.get(id);
+        const { parts } = await client.runs.get(fullNameIn(client, 'run', id));
         const chosen = parts[part];
         if (!chosen) throw new CodedError('not_found', `part ${part} of run ${id}`);
         await streamPart(client, shell, chosen);

@@ -1,10 +1,11 @@
 /** `tendril top [instances | nodes] [NAME]`, and `tendril top --history [KIND] [NAME]` */
 import { type Command, InvalidArgumentError } from 'commander';
+import { fullName, namespaceOfId, shortId, shortName } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { READINGS_PATH, readingsViewSchema } from '../../core/model/readings-view.ts';
 import { TOP_PATH, type TopView, topViewSchema } from '../../core/model/top.ts';
 import { accept } from '../api/accept.ts';
-import { withTransport } from '../connect.ts';
+import { chooseNamespace, withTransport } from '../connect.ts';
 import { routeInCluster } from '../context/cluster-path.ts';
 import { findKind, parseKind } from '../kinds.ts';
 import { addExamples, addOutputOption, type OutputFormat } from '../options.ts';
@@ -22,6 +23,7 @@ const HISTORY_KINDS = ['service', 'node', 'cluster'] as const;
 interface TopFlags {
   readonly output: OutputFormat;
   readonly history?: true;
+  readonly allNamespaces?: true;
 }
 
 /** In a cluster, each instance of the parent's service is a service: `parent:web-3`. */
@@ -54,6 +56,7 @@ export function register(program: Command, shell: Shell): void {
     )
     .argument('[kind]', 'instances (default) or nodes; can be left out before a name')
     .argument('[name]', 'only this instance, service, node or cluster')
+    .option('-A, --all-namespaces', 'show the instances of all namespaces')
     .option(
       '--history',
       'show the last day instead: of all nodes, or of one service, node or cluster',
@@ -67,7 +70,9 @@ export function register(program: Command, shell: Shell): void {
     'tendril top --history cluster garching',
   ).action(
     async (written: string | undefined, second: string | undefined, flags: TopFlags, called) => {
-      if (flags.history) return showHistory(shell, called, historyPathOf(written, second));
+      const namespace = await chooseNamespace(shell, called);
+      if (flags.history)
+        return showHistory(shell, called, historyPathOf(written, second, namespace));
       const first = written ?? 'instances';
       const isName = second === undefined && !findKind(first, KINDS);
       const kind = isName ? 'instance' : parseKind(first, KINDS);
@@ -78,7 +83,7 @@ export function register(program: Command, shell: Shell): void {
       for (const other of top.unanswered)
         shell.stderr.write(`warning: ${printable(`${other.name} is missing: ${other.reason}`)}\n`);
       const isWanted = (...names: string[]) =>
-        name === undefined || names.some((one) => `${one}/`.startsWith(`${name}/`));
+        names.some((one) => name === undefined || `${one}/`.startsWith(`${name}/`));
       const print = <Use extends { cpuMilli: number; memoryBytes: number }>(
         columns: readonly Column<Use>[],
         uses: Use[],
@@ -92,7 +97,7 @@ export function register(program: Command, shell: Shell): void {
       };
       const nodes = top.nodes.filter((use) => isWanted(use.name));
       const instances = top.instances.filter((use) =>
-        isWanted(use.id, use.node, use.service, use.service.replace(OF_PARENT, '$1')),
+        isWanted(...namesOf(use, flags.allNamespaces ? null : namespace)),
       );
       if (kind === 'node') print(nodeColumns, nodes);
       else print(instanceColumns, instances);
@@ -100,14 +105,30 @@ export function register(program: Command, shell: Shell): void {
   );
 }
 
+/** The names that select an instance. None if it is outside of `namespace`. */
+function namesOf(
+  { id, node, service }: TopView['instances'][number],
+  namespace: string | null,
+): string[] {
+  if (namespace !== null && namespaceOfId(id) !== namespace) return [];
+  const short = shortName(shortId(service.replace(OF_PARENT, '$1')));
+  return [id, shortId(id), node, service, short];
+}
+
 /** The parts of the name before its last one are clusters: `garching/n1`. */
-function historyPathOf(first: string | undefined, second: string | undefined): string {
+function historyPathOf(
+  first: string | undefined,
+  second: string | undefined,
+  namespace: string,
+): string {
   if (first === undefined) return READINGS_PATH;
   if (second === undefined && findKind(first, HISTORY_KINDS))
     throw new InvalidArgumentError(`Expected a name: tendril top --history ${first} NAME`);
   const kind = second === undefined ? 'service' : parseKind(first, HISTORY_KINDS);
   const names = (second ?? first).split('/').map(encodeURIComponent);
-  return routeInCluster(names.slice(0, -1), `${READINGS_PATH}/${kind}s/${names.at(-1)}`);
+  const last = names.at(-1) ?? '';
+  const name = kind === 'service' ? fullName(last, namespace) : last;
+  return routeInCluster(names.slice(0, -1), `${READINGS_PATH}/${kind}s/${name}`);
 }
 
 async function showHistory(shell: Shell, command: Command, path: string): Promise<void> {

@@ -1,6 +1,7 @@
 /** `tendril topology promote | revert` */
 import type { Command } from 'commander';
 import { withClient } from '../connect.ts';
+import { fullNameIn } from '../namespaces.ts';
 import { addExamples, addWaitOptions, type WaitFlags } from '../options.ts';
 import type { Shell } from '../shell.ts';
 
@@ -20,8 +21,9 @@ export function register(program: Command, shell: Shell): void {
       .argument('<topology>', 'name of the topology');
     addWaitOptions(command, 'its clusters are ready');
     addExamples(command, `tendril topology ${verb} milan --wait`).action(
-      async (name: string, flags: WaitFlags, called: Command) => {
+      async (written: string, flags: WaitFlags, called: Command) => {
         await withClient(shell, called, async (client) => {
+          const name = fullNameIn(client, 'topology', written);
           await client.decideOnTopology(name, verb);
           if (flags.wait) {
             const { waitForTopologies } = await import('../wait-topologies.ts');

@@ -4,6 +4,7 @@ import { isAbsolute, normalize, resolve } from 'node:path';
 import { must } from '../../core/base/assert.ts';
 import { artifactKind } from '../../core/kinds/artifact/kind.ts';
 import type { ApiClient } from '../api/api-client.ts';
+import { fullNameIn } from '../namespaces.ts';
 import { newRunId } from '../run-options.ts';
 import type { Shell } from '../shell.ts';
 import { sendContents } from './send.ts';
@@ -47,7 +48,7 @@ export async function withRunFiles<T>(
   const artifacts: { name: string; path: string }[] = [];
   try {
     for (const { path, source } of files) {
-      const name = newRunId('sent');
+      const name = fullNameIn(client, 'artifact', newRunId('sent'));
       const origins = await originsOf(resolve(shell.cwd, source));
       const { blob } = must(origins.at(-1), 'a blob');
       await sendContents(client.blobs, shell, origins, () => client.blobs.name(name, blob));

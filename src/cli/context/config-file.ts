@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits.ts';
+import { NAMESPACE_HINT, NAMESPACE_PATTERN } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { validate } from '../../core/model/validation.ts';
 import { CLUSTER_PATH_HINT, isClusterPath } from './cluster-path.ts';
@@ -31,6 +32,8 @@ const contextSchema = z.strictObject({
   ),
   /** The server forwards the commands to this cluster. */
   cluster: z.optional(z.string().check(z.refine(isClusterPath, CLUSTER_PATH_HINT))),
+  /** For commands without `--namespace`. */
+  namespace: z.optional(z.string().check(z.regex(NAMESPACE_PATTERN, NAMESPACE_HINT))),
   token: z.string().check(z.maxLength(512)),
   /** The CA that issued the certificate of the server. */
   caPem: z
@@ -97,7 +100,7 @@ async function parseConfig(path: string, text: string): Promise<unknown> {
 
 /**
  * Adds the context, or replaces the context of this name. If it is the same orchestrator, the
- * addresses of its replicas are kept.
+ * addresses of its replicas and the namespace are kept.
  */
 export async function saveContext(
   context: Context,
@@ -107,8 +110,8 @@ export async function saveContext(
   await changeConfig(place, (config) => {
     const before = config.contexts.find((known) => known.name === context.name);
     const known =
-      before?.servers !== undefined && before.caPem === context.caPem
-        ? { servers: before.servers }
+      before?.caPem === context.caPem
+        ? { servers: before.servers, namespace: before.namespace }
         : {};
     return {
       currentContext:

@@ -5,6 +5,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { NAMESPACE_HINT, NAMESPACE_PATTERN } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Shell } from '../shell.ts';
 import { CLUSTER_PATH_HINT, type ClusterPath, isClusterPath } from './cluster-path.ts';
@@ -18,6 +19,7 @@ export interface ConnectionFlags {
   readonly ca?: string | undefined;
   /** `garching`, `region/munich` */
   readonly cluster?: string | undefined;
+  readonly namespace?: string | undefined;
 }
 
 export interface OrchestratorTarget {
@@ -35,6 +37,8 @@ export interface OrchestratorTarget {
   readonly cluster?: ClusterPath | undefined;
   /** How many of its first names come from the context. */
   readonly contextLevels?: number | undefined;
+  /** The namespace of names that name none. Undefined: `default`. */
+  readonly namespace?: string | undefined;
 }
 
 /** Throws `no_context`, `invalid_config`, `invalid_request`. */
@@ -74,6 +78,11 @@ export async function chooseTarget(
     caPem: ca !== undefined ? await readCa(shell.cwd, ca) : (context?.caPem ?? null),
     cluster: [...ofContext, ...cluster],
     contextLevels: ofContext.length,
+    namespace: checkNamespace(
+      flags.namespace ??
+        environment.namespace ??
+        (server === undefined ? context?.namespace : undefined),
+    ),
   };
 }
 
@@ -83,6 +92,14 @@ function checkCluster(text: string | undefined): ClusterPath {
   throw new CodedError('invalid_request', `cluster ${JSON.stringify(text)}: ${CLUSTER_PATH_HINT}`);
 }
 
+export function checkNamespace(text: string | undefined): string | undefined {
+  if (text === undefined || NAMESPACE_PATTERN.test(text)) return text;
+  throw new CodedError(
+    'invalid_request',
+    `namespace ${JSON.stringify(text)}: expected ${NAMESPACE_HINT}`,
+  );
+}
+
 function environmentFlags(env: Shell['env']): ConnectionFlags {
   return {
     context: env.TENDRIL_CONTEXT || undefined,
@@ -90,6 +107,7 @@ function environmentFlags(env: Shell['env']): ConnectionFlags {
     token: env.TENDRIL_TOKEN || undefined,
     ca: env.TENDRIL_CA || undefined,
     cluster: env.TENDRIL_CLUSTER || undefined,
+    namespace: env.TENDRIL_NAMESPACE || undefined,
   };
 }
 

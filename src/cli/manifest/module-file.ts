@@ -28,7 +28,7 @@ export async function readModuleFile(
   const hashed = await files.hash(moduleFile);
   if (!hashed.ok) return refused(`${moduleFile} ${hashed.error}`);
   const { path: contentsPath, ...blob } = hashed.value;
-  const name = `${owner.slice(0, NAME_LENGTH)}${SUFFIX}`;
+  const name = owner.replace(/^[^.]*/, (short) => `${short.slice(0, NAME_LENGTH)}${SUFFIX}`);
   const module = moduleFile.slice(moduleFile.lastIndexOf('/') + 1);
   const all = Array.isArray(artifacts) ? [...artifacts, { name, path: module }] : artifacts;
   return ok({

@@ -3,6 +3,7 @@
  * line, a column and a field.
  */
 import { limits } from '../../core/base/limits.ts';
+import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
 import { KINDS, kindNamed } from '../../core/kinds/registry.ts';
@@ -14,6 +15,7 @@ import {
 } from '../../core/model/constellations.ts';
 import { edgeIoFileSchema, isEdgeIoFile, serviceFromEdgeIo } from '../../core/model/edgeio.ts';
 import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
+import { fullNameOf } from '../../core/model/names.ts';
 import { API_VERSION } from '../../core/model/service.ts';
 import { type Finding, validate } from '../../core/model/validation.ts';
 import { isComposeFile } from '../compose/parse-compose.ts';
@@ -34,11 +36,13 @@ const NAMES = KINDS.map(({ kind }) => kind);
 
 /**
  * Throws `invalid_manifest` with the errors of all files, or `too_large`. `onNote` gets each field
- * of a Compose file that has no effect.
+ * of a Compose file that has no effect. The resources get full names; `namespace` is for those that
+ * name none. The names in their specs stay as they are.
  */
 export async function parseManifests(
   sources: readonly ManifestSource[],
   onNote: (note: ErrorDetail) => void,
+  namespace = DEFAULT_NAMESPACE,
 ): Promise<Manifest[]> {
   const manifests: Manifest[] = [];
   const problems: ErrorDetail[] = [];
@@ -58,8 +62,8 @@ export async function parseManifests(
         continue;
       }
       for (const { place, ...read } of outcome.value) {
-        const { resource } = read;
-        const manifest = { ...read, file: source.name };
+        const resource = withFullName(read.resource, namespace);
+        const manifest = { ...read, resource, file: source.name };
         const { kind, metadata } = resource;
         const { name } = metadata;
         const first = seen.get(`${kind}/${name}`);
@@ -82,6 +86,15 @@ export async function parseManifests(
   return manifests;
 }
 
+function withFullName(resource: Resource, namespace: string): Resource {
+  const { kind, metadata } = resource;
+  if (!kindNamed(kind)?.isNamespaced) return resource;
+  return {
+    ...resource,
+    metadata: { name: fullNameOf(metadata, namespace), labels: metadata.labels },
+  };
+}
+
 async function readResources(
   source: ManifestSource,
   document: YamlDocument,
@@ -102,7 +115,14 @@ async function readResources(
   const read = await readDocument(source, { ...document, value: { ...value, spec } });
   if (!read.ok) return read;
   return ok([
-    { resource: artifact, contentsPath, ...where },
+    {
+      resource: {
+        ...artifact,
+        metadata: { ...artifact.metadata, namespace: read.value.metadata.namespace },
+      },
+      contentsPath,
+      ...where,
+    },
     { resource: read.value, ...where },
   ]);
 }

@@ -23,9 +23,12 @@ const MANIFEST_FILE = /\.(ya?ml|json)$/i;
 export async function readManifests(
   shell: ManifestShell,
   paths: readonly string[],
+  namespace?: string,
 ): Promise<Manifest[]> {
-  return parseManifests(await readSources(shell, paths), (note) =>
-    shell.stderr.write(`note: ${printable(formatDetail(note))}\n`),
+  return parseManifests(
+    await readSources(shell, paths),
+    (note) => shell.stderr.write(`note: ${printable(formatDetail(note))}\n`),
+    namespace,
   );
 }
 

@@ -1,4 +1,6 @@
 /** Facts about services, in words. The command line and the dashboard share them. */
+
+import { idPrefixOf } from '../../core/base/namespaces.ts';
 import type { ChildKind } from '../../core/model/membership.ts';
 import type { ServiceView, VersionView } from '../../core/model/views.ts';
 
@@ -6,7 +8,7 @@ import type { ServiceView, VersionView } from '../../core/model/views.ts';
 export function isOfService(subject: string, service: string): boolean {
   const instances = service.startsWith('parent:')
     ? `instance/${service.slice('parent:'.length)}.`
-    : `instance/${service}-`;
+    : `instance/${idPrefixOf(service)}-`;
   return (
     subject === `service/${service}` ||
     (subject.startsWith(instances) && /^\d+$/.test(subject.slice(instances.length)))

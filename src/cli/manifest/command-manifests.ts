@@ -1,0 +1,28 @@
+/** The manifests of `apply`, `diff` and `delete`, in the namespace of the command. */
+import type { Command } from 'commander';
+import { namespaceOf } from '../../core/base/namespaces.ts';
+import { kindNamed } from '../../core/kinds/registry.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { chooseNamespace } from '../connect.ts';
+import type { Shell } from '../shell.ts';
+import type { Manifest } from './parse-manifests.ts';
+import { readManifests } from './read-manifests.ts';
+
+/** With `--namespace`, a file cannot change another namespace by mistake. */
+export async function manifestsOf(
+  shell: Shell,
+  command: Command,
+  paths: readonly string[],
+): Promise<Manifest[]> {
+  const namespace = await chooseNamespace(shell, command);
+  const manifests = await readManifests(shell, paths, namespace);
+  if (command.optsWithGlobals().namespace === undefined) return manifests;
+  const problems = manifests.flatMap(({ file, line, resource: { kind, metadata } }) => {
+    const own = namespaceOf(metadata.name);
+    if (!kindNamed(kind)?.isNamespaced || own === namespace) return [];
+    const message = `is ${own}, but --namespace is ${namespace}; omit one of them`;
+    return { file, line, field: 'metadata.namespace', message };
+  });
+  if (problems.length > 0) throw new CodedError('invalid_manifest', '', problems);
+  return manifests;
+}
