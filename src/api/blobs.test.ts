@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { MemoryBlobStore } from '../adapters/memory/blob-store.ts';
 import { systemClock } from '../adapters/system-clock/clock.ts';
+import { ProgramObjects } from '../core/artifacts/program-objects.ts';
 import type { ChildKind } from '../core/model/membership.ts';
 import { BlobCache } from '../drivers/blob-cache.ts';
 import { type ApiRig, begin, call, readText, response, startApi } from './testing/api-rig.ts';
@@ -27,7 +28,11 @@ beforeEach(async () => {
       parentObject: async () => null,
       obtain: (blob) => cache.obtain(blob),
       obtainFrom: (_, blob) => cache.obtain(blob),
-      objectUsesOf: () => [{ keys: 'models/*', write: false }],
+      objectUsesOf: () =>
+        new ProgramObjects([{ keys: 'models/*', write: false }], {
+          namespace: 'default',
+          level: 0,
+        }),
     },
   });
 });

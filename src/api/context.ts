@@ -12,6 +12,7 @@ import type {
 import type { ZodTypeProvider } from 'fastify-type-provider-zod';
 import type { Permission } from '../core/access/permissions.ts';
 import type { Principal } from '../core/access/principal.ts';
+import type { ProgramObjects } from '../core/artifacts/program-objects.ts';
 import type { limits } from '../core/base/limits.ts';
 import type { BlobReference } from '../core/model/artifact.ts';
 import type { Sender } from '../core/model/audit.ts';
@@ -26,7 +27,7 @@ import type {
   SealedSecrets,
 } from '../core/model/join.ts';
 import type { ChildPeer } from '../core/model/membership.ts';
-import type { ObjectUse, ObjectView } from '../core/model/object.ts';
+import type { ObjectView } from '../core/model/object.ts';
 import type { GroupView, ReplicaPeer } from '../core/model/replicas.ts';
 import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
 import type { UpgradeOrder, UpgradeReport } from '../core/model/upgrade.ts';
@@ -109,7 +110,7 @@ export interface BlobService {
   /** The same, and the child has it. */
   obtainFrom(child: string, blob: BlobReference): Promise<void>;
   /** What an instance or a task of this child may do. Throws `not_found`. */
-  objectUsesOf(child: string, id: string): readonly ObjectUse[];
+  objectUsesOf(child: string, id: string): ProgramObjects;
 }
 
 /** Upgrades (src/server/upgrade-service.ts). All methods fail with a CodedError. */

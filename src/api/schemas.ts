@@ -165,7 +165,7 @@ export const createTokenBodySchema = z.strictObject({
 
 export const replicaRoleBodySchema = z.strictObject({ role: z.enum(REPLICA_ROLES) });
 
-const runSchema = z.strictObject({
+export const runSchema = z.strictObject({
   /** It determines the namespace of the run. */
   id: runIdSchema,
   /** Of a declared task. With `spec`, any name, for people. */
@@ -212,7 +212,7 @@ export const instanceObjectParamsSchema = z.strictObject({
   ...instanceParamsSchema.shape,
   ...objectParamsSchema.shape,
 });
-export const instanceObjectBodySchema = z.omit(objectValueSchema, { key: true });
+export const instanceObjectBodySchema = z.omit(objectValueSchema, { key: true, sharedWith: true });
 export const setObjectsBodySchema = z.strictObject({
   objects: z.array(objectValueSchema).check(z.minLength(1), z.maxLength(limits.objectsPerRequest)),
 });

@@ -9,6 +9,7 @@
 import * as z from 'zod/mini';
 import { SerialQueue } from '../async/serial-queue.ts';
 import { must } from '../core/base/assert.ts';
+import { namespaceOf, namespaceOfId, relativeName } from '../core/base/namespaces.ts';
 import { parseJson } from '../core/base/parse-json.ts';
 import { hasOwnNetwork } from '../core/model/container.ts';
 import type { Assignment } from '../core/model/messages.ts';
@@ -102,7 +103,9 @@ export class InstanceNetworks {
     if (problem !== null) return { warning: this.#warn(problem, assignment) };
     const places = this.#services.placesOf(id);
     const hosts = spec.uses.flatMap(({ names, service }) =>
-      [service, ...names].map((name) => [name, places.get(service)?.address ?? ''] as const),
+      [...hostNamesOf(service, namespaceOfId(id)), ...names].map(
+        (name) => [name, places.get(service)?.address ?? ''] as const,
+      ),
     );
     const network: InstanceNetwork = {
       hosts: Object.fromEntries(hosts),
@@ -115,12 +118,12 @@ export class InstanceNetworks {
     return { network };
   }
 
-  /** `DB_HOST`, `DB_PORT` and `DB_ADDRESS` for the service `db`. */
+  /** `DB_HOST`, `DB_PORT` and `DB_ADDRESS` for the service `db`; `DB_SHOP_HOST` for `db.shop`. */
   variablesOf(id: string): Readonly<Record<string, string>> {
     const places = [...this.#services.placesOf(id)];
     return Object.fromEntries(
       places.flatMap(([service, { address, port }]) => {
-        const name = service.toUpperCase().replaceAll('-', '_');
+        const name = relativeName(service, namespaceOfId(id)).toUpperCase().replace(/[-.]/g, '_');
         return [
           [`${name}_HOST`, address],
           [`${name}_PORT`, String(port)],
@@ -199,4 +202,10 @@ export class InstanceNetworks {
     const text = JSON.stringify(Object.fromEntries(this.#instances));
     await this.#components.store.write(DOCUMENT, new TextEncoder().encode(text));
   }
+}
+
+/** Within `shop`, the service `db.shop` is also `db`. */
+function hostNamesOf(service: string, namespace: string): string[] {
+  const relative = relativeName(service, namespace);
+  return namespaceOf(service) === namespace ? [...new Set([relative, service])] : [relative];
 }

@@ -6,9 +6,11 @@ import { join } from '../adapters/streams/join.ts';
 import { type Listener, listenLocally, listenToPeers } from '../adapters/streams/listeners.ts';
 import type { Agent } from '../core/agent/agent.ts';
 import { levelOf } from '../core/base/ids.ts';
+import { namespaceOf, namespaceOfId } from '../core/base/namespaces.ts';
 import type { ConnectionView } from '../core/model/connections.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { isSwitchingOver } from '../core/model/live-migration.ts';
+import { mayUse } from '../core/model/sharing.ts';
 import type { HostCertificates } from '../drivers/host-certificates.ts';
 import type { ServiceProxySupport } from '../drivers/service-proxy.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -136,7 +138,11 @@ function connectedInstances(
     },
     instancesHere: (id, service) =>
       agent().assignments.flatMap((one) =>
-        one.service === service && levelOf(one.id) === levelOf(id) ? one.id : [],
+        one.service === service &&
+        levelOf(one.id) === levelOf(id) &&
+        mayUse(namespaceOfId(id), namespaceOf(service), one.spec)
+          ? one.id
+          : [],
       ),
     isMeasured: (id) => specsOf(id).some(({ selfOrganising }) => selfOrganising),
     certificateFor: (id, host) => {

@@ -8,12 +8,13 @@ import { download } from '../adapters/tls/download.ts';
 import type { BlobService } from '../api/context.ts';
 import { Condition } from '../async/condition.ts';
 import { SerialQueue } from '../async/serial-queue.ts';
+import { keyAtParent, type ProgramObjects } from '../core/artifacts/program-objects.ts';
 import { limits } from '../core/base/limits.ts';
 import type { BlobReference } from '../core/model/artifact.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { type ChildPeer, isMember } from '../core/model/membership.ts';
-import { type ObjectUse, type ObjectView, objectViewSchema } from '../core/model/object.ts';
+import { type ObjectView, objectViewSchema } from '../core/model/object.ts';
 import type { RequestRefusal } from '../core/model/requests.ts';
 import { objectUsesOf } from '../core/orchestrator/object-uses.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
@@ -119,10 +120,15 @@ export class ArtifactService implements Subsystem, BlobService {
 
   async parentObject(key: string): Promise<ObjectView | null> {
     const { clock, driver, parent } = this.#components;
+    const above = keyAtParent(key);
+    if (above === null) return null;
     if (!driver.parentConnected) return this.#parentObjects.get(key) ?? null;
     try {
-      const answer = await parent.request('GET', `/v1/children/objects/${encodeURIComponent(key)}`);
-      const object = { ...tolerant(objectViewSchema).parse(answer), readAtMs: clock.nowMs() };
+      const answer = await parent.request(
+        'GET',
+        `/v1/children/objects/${encodeURIComponent(above)}`,
+      );
+      const object = { ...tolerant(objectViewSchema).parse(answer), key, readAtMs: clock.nowMs() };
       if (this.#parentObjects.size >= limits.objects) this.#parentObjects.clear();
       this.#parentObjects.set(key, object);
       return object;
@@ -148,7 +154,7 @@ export class ArtifactService implements Subsystem, BlobService {
     }
   }
 
-  objectUsesOf(child: string, id: string): readonly ObjectUse[] {
+  objectUsesOf(child: string, id: string): ProgramObjects {
     return objectUsesOf(this.#components.core.state, child, id);
   }
 

@@ -283,6 +283,7 @@ export class Relay implements Subsystem {
     const late = sleep(clock, PARENT_ANSWER_MS).then(() => known);
     return Promise.race([answer, late]).catch((error: unknown) => {
       if (error instanceof CodedError && error.code !== 'not_found') return known;
+      this.#parentTargets.delete(key);
       throw error;
     });
   }

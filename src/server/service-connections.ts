@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import { LimitedQueue } from '../async/limited-queue.ts';
 import { sleep } from '../async/sleep.ts';
 import { limits } from '../core/base/limits.ts';
+import { namespaceOf, namespaceOfId } from '../core/base/namespaces.ts';
 import { NEW_TARGET, orderTargets, type TargetRecord } from '../core/connections/target-order.ts';
 import type {
   ConnectionView,
@@ -25,6 +26,8 @@ export interface ServiceConnectionsComponents extends TargetSessionComponents {
 const LIST_AGE_MS = 1_000;
 /** An instance that has not answered is tried last for this time. */
 const AVOIDED_MS = 10_000;
+/** A connection with another namespace waits this long for a new list. Then the old one counts. */
+const SHARING_CHECK_MS = 500;
 /** The pause before all instances are tried again. */
 const RETRY_MS = 250;
 
@@ -32,6 +35,8 @@ export class ServiceConnections {
   readonly #components: ServiceConnectionsComponents;
   readonly #instance: string;
   readonly #service: string;
+  /** Whether the service is in another namespace than the instance. */
+  readonly #isShared: boolean;
   readonly #sessions = new Map<string, TargetSession>();
   readonly #records = new Map<string, TargetRecord>();
   /** How many, by instance. */
@@ -51,6 +56,8 @@ export class ServiceConnections {
     this.#components = components;
     this.#instance = instance;
     this.#service = service;
+    // For users of a published port, the name of the service takes the place of the instance.
+    this.#isShared = instance !== service && namespaceOfId(instance) !== namespaceOf(service);
   }
 
   /** Rejects with a `CodedError`. */
@@ -98,7 +105,11 @@ export class ServiceConnections {
     const withSession = new Set(this.#sessions.keys());
     let failure: unknown = null;
     let isListNew = false;
-    if (clock.elapsedMs() - this.#listedMs > LIST_AGE_MS) this.#list().catch(() => undefined);
+    if (clock.elapsedMs() - this.#listedMs > LIST_AGE_MS) {
+      const listing = this.#list().catch(() => undefined);
+      // The owner may have ended the sharing since the last list (NS4).
+      if (this.#isShared) await Promise.race([listing, sleep(clock, SHARING_CHECK_MS)]);
+    }
     for (;;) {
       // Nothing would end a session that opens now.
       if (this.#isEnded)
@@ -226,9 +237,19 @@ export class ServiceConnections {
 
   async #readList(): Promise<void> {
     const { clock, tunnel } = this.#components;
-    this.#targets = await listTargets(await tunnel.get(), this.#instance, this.#service);
+    try {
+      this.#keep(await listTargets(await tunnel.get(), this.#instance, this.#service));
+    } catch (error) {
+      if (this.#isShared && error instanceof CodedError && error.code === 'not_found')
+        this.#keep([]);
+      throw error;
+    }
     this.#listedMs = clock.elapsedMs();
-    const listed = new Set(this.#targets.map(({ id }) => id));
+  }
+
+  #keep(targets: readonly ServiceTarget[]): void {
+    this.#targets = targets;
+    const listed = new Set(targets.map(({ id }) => id));
     // A target on this node, or a target that has failed, has a record but no session.
     for (const target of [...this.#sessions.keys(), ...this.#records.keys()])
       if (!listed.has(target)) this.#forget(target);

@@ -7,6 +7,7 @@ import { call } from '../adapters/tls/call.ts';
 import type { LeaderAddress } from '../adapters/tls/leader-forwarding.ts';
 import { sleep } from '../async/sleep.ts';
 import { limits } from '../core/base/limits.ts';
+import { namespaceOf } from '../core/base/namespaces.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { LeadershipMode } from '../core/model/replicas.ts';
@@ -32,7 +33,7 @@ const START_POLL_MS = 200;
 
 export interface ServiceDirectoriesComponents {
   readonly clock: Clock;
-  readonly core: Pick<Orchestrator, 'directoryOf' | 'leads' | 'preferredLeader'>;
+  readonly core: Pick<Orchestrator, 'directoryOf' | 'leads' | 'preferredLeader' | 'state'>;
   readonly group: Pick<ReplicatedGroup, 'dialUrl' | 'leader' | 'replicaNamed'>;
   readonly identity: Pick<ReplicaIdentity, 'replica'>;
   readonly api: Pick<OrchestratorApi, 'collectReports' | 'ensureLeader' | 'wakeService'>;
@@ -62,6 +63,12 @@ export class ServiceDirectories {
   isKnown(service: string): boolean {
     const { clock, core } = this.#components;
     return this.#isFresh(service) || core.directoryOf(service, clock.nowMs()) !== null;
+  }
+
+  hasNamespace(namespace: string): boolean {
+    return [...this.#components.core.state.services.values()].some(
+      ({ service }) => namespaceOf(service) === namespace,
+    );
   }
 
   /**

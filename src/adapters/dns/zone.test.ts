@@ -26,6 +26,7 @@ const DIRECTORIES: Readonly<Record<string, readonly Destination[]>> = {
   elsewhere: [destination('2001:db8::9:8080', '2001:db8::9')],
   hostile: [destination('hostile-1', `${'x'.repeat(64)}.example.net`)],
   asleep: [],
+  'web.shop': [destination('shop_web-2', '198.51.100.2')],
 };
 
 const directoryOf = (
@@ -41,6 +42,7 @@ const zoneWith = (directories: typeof DIRECTORIES, hasParent = false) =>
     {
       services: {
         isKnown: (service) => service in directories,
+        hasNamespace: (name) => Object.keys(directories).some((one) => one.endsWith(`.${name}`)),
         directoryFor: (service) => Promise.resolve(directoryOf(service, directories[service])),
       },
       positions: null,
@@ -65,6 +67,15 @@ describe('the answer to', () => {
     ['AAAA', `both.${ZONE}`, [['AAAA', '2001:db8::1']]],
     ['A', `named.${ZONE}`, [['CNAME', 'shop.example.net']]],
     ['A', `web-1.web.${ZONE}`, [['A', '198.51.100.1']]],
+    ['A', `web.shop.${ZONE}`, [['A', '198.51.100.2']]],
+    ['A', `shop-web-2.web.shop.${ZONE}`, [['A', '198.51.100.2']]],
+    ['A', `web.default.${ZONE}`, [['A', '198.51.100.1']]],
+    ['A', `shop.${ZONE}`, []],
+    [
+      'SRV',
+      `_http._tcp.web.shop.${ZONE}`,
+      [['SRV', { priority: 0, weight: 0, port: 31_000, target: `shop-web-2.web.shop.${ZONE}` }]],
+    ],
     ['A', `named-1.4.named.${ZONE}`, [['CNAME', 'shop.example.net']]],
     [
       'SRV',

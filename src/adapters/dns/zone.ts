@@ -7,10 +7,11 @@
  *   ZONE                       SOA, NS
  *   REPLICA.ns.ZONE            A, AAAA   a replica of the orchestrator
  *
+ * Outside the namespace `default`, SERVICE is `NAME.NAMESPACE`.
  * `ns` can be a service as well. Then `ns.ZONE` is its name.
  */
 import type { Answer, Question, RecordType } from 'dns-packet';
-import { isName } from '../../core/base/ids.ts';
+import { DEFAULT_NAMESPACE, FULL_NAME_PATTERN, fullName } from '../../core/base/namespaces.ts';
 import type { Destination, ServiceDirectory } from '../../core/model/self-organising.ts';
 import { type AskingUser, chooseDestination } from '../../core/users/choose-destination.ts';
 import { locateUser, type UserPositions } from '../../ports/user-positions.ts';
@@ -28,6 +29,8 @@ import type { DnsAnswer } from './wire.ts';
 
 export interface ZoneServices {
   isKnown(service: string): boolean;
+  /** Whether a service of this namespace is declared or runs here. */
+  hasNamespace(namespace: string): boolean;
   /**
    * Where the instances of a known service are. It may start one for this user, and wait for it.
    * Rejects if this replica cannot tell.
@@ -60,22 +63,34 @@ export class DnsZone {
     const isOurs = name === this.#name || name.endsWith(`.${this.#name}`);
     if (!isOurs || type === 'AXFR' || type === 'IXFR') return emptyAnswer('REFUSED');
     const labels = name.slice(0, -this.#name.length).split('.').filter(Boolean);
-    const service = labels.pop();
-    const below = labels.join('.');
-    if (service === undefined) return this.#aboutZone(type);
+    if (labels.length === 0) return this.#aboutZone(type);
+    const { below, service } = this.#findService(labels);
     if (service === 'ns') {
       const server = this.#components.nameServers().find((one) => one.name === below);
       if (server)
         return this.#found(addressRecords(question.name, type, server.host, SERVER_TTL_SECONDS));
     }
-    if (!isName(service)) return this.#notFound();
+    if (!FULL_NAME_PATTERN.test(service)) return this.#notFound();
     if (!this.#components.services.isKnown(service)) {
-      // Resolvers ask for `ns.ZONE` on their way to the name of a replica, so it has to exist.
-      if (service === 'ns' && below === '') return this.#found([]);
+      // Resolvers ask for `ns.ZONE` and `NAMESPACE.ZONE` on their way to longer names.
+      if (below === '' && (service === 'ns' || this.#components.services.hasNamespace(service)))
+        return this.#found([]);
       return this.#components.hasParent() ? emptyAnswer('SERVFAIL') : this.#notFound();
     }
     const recordsOf = this.#recordsOf(question, service, below);
     return recordsOf ? this.#forUser(service, user, recordsOf) : this.#found([]);
+  }
+
+  /** The last two labels name a service of a namespace, or else the last one a service of `default`. */
+  #findService(labels: readonly string[]): { readonly service: string; readonly below: string } {
+    const full = fullName(labels.slice(-2).join('.'), DEFAULT_NAMESPACE);
+    const isFull =
+      labels.length > 1 &&
+      labels.at(-1) !== 'ns' &&
+      FULL_NAME_PATTERN.test(full) &&
+      this.#components.services.isKnown(full);
+    if (isFull) return { service: full, below: labels.slice(0, -2).join('.') };
+    return { service: labels.at(-1) ?? '', below: labels.slice(0, -1).join('.') };
   }
 
   #aboutZone(type: RecordType): DnsAnswer {
@@ -141,10 +156,10 @@ export class DnsZone {
 
 /**
  * The instance in a host name. At another site it is known by ADDRESS:PORT, and resolvers refuse
- * host names with a colon.
+ * host names with a colon or an underscore.
  */
 function labelsOf({ instance }: Destination): string {
-  return instance.replaceAll(':', '-');
+  return instance.replace(/[:_]/g, '-');
 }
 
 /** Null if the instance has no such port. */

@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import * as z from 'zod/mini';
 import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits.ts';
+import { serviceVariables } from '../../core/base/namespaces.ts';
 import { type ImagePullPolicy, isImageArchive } from '../../core/model/container.ts';
 import { type Endpoint, endpointOf, endpointSchema } from '../../core/model/messages.ts';
 import { type ImageLogin, isForProgram } from '../../core/model/secrets.ts';
@@ -79,7 +80,7 @@ export function containerConfig(
   const env = {
     ...portVariables(ports),
     TENDRIL_INSTANCE: assignment.id,
-    TENDRIL_SERVICE: assignment.service,
+    ...serviceVariables(assignment.service),
     ...spec.env,
   };
   const { cpu, memory = 0 } = spec.resources;

@@ -2,6 +2,8 @@
  * The environment of an instance: a few variables of the node, those of its spec, its ports and its
  * names. Other variables of tendril may hold secrets, and do not reach it.
  */
+
+import { serviceVariables } from '../../core/base/namespaces.ts';
 import type { RuntimeName } from '../../core/model/service.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
 import type { RunAs } from './launcher.ts';
@@ -54,5 +56,5 @@ export function serviceEnvironment({
     if (index === 0) environment.PORT = port;
     environment[`PORT_${name.toUpperCase().replaceAll('-', '_')}`] = port;
   }
-  return { ...environment, TENDRIL_SERVICE: service };
+  return { ...environment, ...serviceVariables(service) };
 }

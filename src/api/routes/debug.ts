@@ -20,7 +20,7 @@ import { superviseWebSocket } from '../web-sockets.ts';
 const params = z.strictObject({
   name: z
     .string()
-    .check(z.regex(/^[a-z0-9][a-z0-9.:/-]{0,200}$/, 'expected an instance or a service')),
+    .check(z.regex(/^[a-z0-9][a-z0-9._:/-]{0,200}$/, 'expected an instance or a service')),
 });
 
 const execQuerySchema = z.strictObject({

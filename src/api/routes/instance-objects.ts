@@ -3,9 +3,10 @@
  * An instance has only the objects that its spec names.
  */
 import type { FastifyRequest } from 'fastify';
+import type { ProgramObjects } from '../../core/artifacts/program-objects.ts';
 import { blobOf } from '../../core/model/artifact.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { isAllowed, type ObjectUse, objectViewSchema } from '../../core/model/object.ts';
+import { type ObjectView, objectViewSchema } from '../../core/model/object.ts';
 import {
   type Api,
   type BlobService,
@@ -22,7 +23,7 @@ import {
   objectsQuerySchema,
   outcomeSchema,
 } from '../schemas.ts';
-import { OBJECTS_PAGE, objectOf } from './objects.ts';
+import { OBJECTS_PAGE } from './objects.ts';
 
 const tags = ['objects'];
 const errors = ['certificate_refused', 'not_a_member', 'not_found', 'object_not_allowed'] as const;
@@ -46,16 +47,29 @@ class ObjectAccess {
     return authenticatedPeer(request, this.#admission).name;
   }
 
-  usesOf(request: FastifyRequest): readonly ObjectUse[] {
+  objectsOf(request: FastifyRequest): ProgramObjects {
     const { id } = request.params as { readonly id: string };
     return this.#blobs.objectUsesOf(this.nodeOf(request), id);
   }
 
-  /** Throws `object_not_allowed`. */
-  check(request: FastifyRequest, access: 'read' | 'write'): void {
+  /** Returns the key under which the object is stored. Throws `object_not_allowed`. */
+  check(request: FastifyRequest, access: 'read' | 'write'): string {
     const { id, key } = request.params as { readonly id: string; readonly key: string };
-    if (!isAllowed(this.usesOf(request), key, access === 'write'))
+    const objects = this.objectsOf(request);
+    if (!objects.mayAsk(key, access === 'write'))
       throw new CodedError('object_not_allowed', `${id} wants to ${access} ${key}`);
+    return objects.storedKey(key);
+  }
+
+  /** An object that is not shared looks like one that does not exist. Rejects with `not_found`. */
+  async read(request: FastifyRequest, { backend }: RouteContext): Promise<ObjectView> {
+    const key = this.check(request, 'read');
+    const objects = this.objectsOf(request);
+    const found =
+      backend.objects.get(key) ?? (objects.readsAbove ? await this.#blobs.parentObject(key) : null);
+    const shown = found && objects.show(found);
+    if (!shown) throw new CodedError('not_found', `object ${key}`);
+    return shown;
   }
 }
 
@@ -88,10 +102,13 @@ function readRoutes(api: Api, context: RouteContext, access: ObjectAccess): void
     },
     (request) => {
       const { after, pattern } = request.query;
-      const uses = access.usesOf(request);
-      const found = context.backend.objects.matching(pattern, after);
+      const objects = access.objectsOf(request);
+      const found = context.backend.objects.matching(
+        objects.storedKey(pattern),
+        after && objects.storedKey(after),
+      );
       return {
-        items: found.filter(({ key }) => isAllowed(uses, key, false)).slice(0, OBJECTS_PAGE),
+        items: found.flatMap((object) => objects.show(object) ?? []).slice(0, OBJECTS_PAGE),
       };
     },
   );
@@ -109,10 +126,7 @@ function readRoutes(api: Api, context: RouteContext, access: ObjectAccess): void
       },
       config,
     },
-    (request) => {
-      access.check(request, 'read');
-      return objectOf(context, request.params.key);
-    },
+    (request) => access.read(request, context),
   );
 }
 
@@ -141,11 +155,10 @@ function writeRoutes(
       },
     },
     async (request) => {
-      const { key } = request.params;
-      access.check(request, 'write');
+      const key = access.check(request, 'write');
       await blobs.obtainFrom(access.nodeOf(request), blobOf(request.body));
       await submit(context, request, { type: 'setObjects', objects: [{ key, ...request.body }] });
-      return objectOf(context, key);
+      return access.read(request, context);
     },
   );
 
@@ -163,8 +176,8 @@ function writeRoutes(
       config,
     },
     (request) => {
-      access.check(request, 'write');
-      return submit(context, request, { type: 'deleteObjects', pattern: request.params.key });
+      const pattern = access.check(request, 'write');
+      return submit(context, request, { type: 'deleteObjects', pattern });
     },
   );
 }

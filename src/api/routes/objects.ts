@@ -127,7 +127,7 @@ function childRoute(api: Api, context: RouteContext): void {
 }
 
 /** A cluster also knows the objects of its parent. Rejects with `not_found`. */
-export async function objectOf({ backend, blobs }: RouteContext, key: string): Promise<ObjectView> {
+async function objectOf({ backend, blobs }: RouteContext, key: string): Promise<ObjectView> {
   const object = backend.objects.get(key) ?? (await blobs?.parentObject(key));
   if (!object) throw new CodedError('not_found', `object ${key}`);
   return object;

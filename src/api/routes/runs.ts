@@ -1,7 +1,7 @@
 /** Runs of tasks. */
 import type * as z from 'zod/mini';
 import { fullName, namespaceOf, namespaceOfId } from '../../core/base/namespaces.ts';
-import { checkReferences, withFullNames } from '../../core/kinds/references.ts';
+import { resolveSpec } from '../../core/kinds/resolve-names.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ClientRequest, RequestOutcome } from '../../core/model/requests.ts';
 import { runViewSchema } from '../../core/model/run-view.ts';
@@ -14,6 +14,7 @@ import {
   outcomeSchema,
   runParamsSchema,
   runQuerySchema,
+  runSchema,
   runsQuerySchema,
   submitRunsBodySchema,
 } from '../schemas.ts';
@@ -132,8 +133,11 @@ function resolveRun(run: WrittenRun, at: number): WrittenRun {
   const name = fullName(run.name, namespace);
   if (namespaceOf(name) !== namespace)
     throw invalid(`runs[${at}].name`, `is not in ${namespace}, the namespace of the id`);
-  const spec = withFullNames('Task', run.spec, namespace);
-  const [finding] = checkReferences('Task', spec, namespace);
-  if (finding) throw invalid(`runs[${at}].${finding.field}`, finding.message);
-  return { ...run, name, spec };
+  const resolved = resolveSpec({ kind: 'Task', schema: runSchema }, { ...run, name }, namespace);
+  if (resolved.ok) return resolved.value;
+  const details = resolved.error.map(({ field, message }) => ({
+    field: `runs[${at}].${field}`,
+    message,
+  }));
+  throw new CodedError('invalid_request', '', details);
 }

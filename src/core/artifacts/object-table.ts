@@ -49,10 +49,14 @@ export class ObjectTable {
     return [...sizes].reduce((sum, [key, bytes]) => sum + bytes - (this.get(key)?.bytes ?? 0), 0);
   }
 
-  set({ bytes, key, sha256 }: ObjectValue, updatedAtMs: number): void {
+  set(
+    { bytes, key, sha256, sharedWith = this.get(key)?.sharedWith }: ObjectValue,
+    updatedAtMs: number,
+  ): void {
     this.#lastVersion += 1;
     this.#count(key, bytes);
-    this.#objects.set(key, { key, sha256, bytes, version: this.#lastVersion, updatedAtMs });
+    const object = { key, sha256, bytes, version: this.#lastVersion, updatedAtMs };
+    this.#objects.set(key, sharedWith?.length ? { ...object, sharedWith } : object);
   }
 
   delete(key: string): void {

@@ -24,7 +24,9 @@ export const FULL_NAME_PATTERN = new RegExp(`^${FULL_NAME_SOURCE}$`);
 
 /** `name`: as a user in `namespace` writes it. It may name another namespace. */
 export function fullName(name: string, namespace: string): string {
-  const [short = '', named = namespace] = name.split('.');
+  const [short = '', ...rest] = name.split('.');
+  // A name with more dots stays as it is, so that it is refused.
+  const named = rest.length === 0 ? namespace : rest.join('.');
   return named === DEFAULT_NAMESPACE ? short : `${short}.${named}`;
 }
 
@@ -51,6 +53,10 @@ export function idPrefixOf(full: string): string {
 /** `id`: of an instance or a run, as a user in `namespace` writes it. */
 export function fullId(id: string, namespace: string): string {
   return withPrefix(id, '_', namespace);
+}
+
+export function shortId(id: string): string {
+  return splitPrefix(id, '_').rest;
 }
 
 export function namespaceOfId(id: string): string {
@@ -86,4 +92,11 @@ function withPrefix(text: string, separator: string, namespace: string): string 
 function splitPrefix(text: string, separator: string): { prefix?: string; rest: string } {
   const at = text.indexOf(separator);
   return at < 0 ? { rest: text } : { prefix: text.slice(0, at), rest: text.slice(at + 1) };
+}
+
+/** What a program learns of its service or task. */
+export function serviceVariables(service: string): Record<string, string> {
+  const namespace = namespaceOf(service);
+  if (namespace === DEFAULT_NAMESPACE) return { TENDRIL_SERVICE: service };
+  return { TENDRIL_SERVICE: shortName(service), TENDRIL_NAMESPACE: namespace };
 }

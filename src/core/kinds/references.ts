@@ -15,7 +15,7 @@ import {
   relativeKey,
   relativeName,
 } from '../base/namespaces.ts';
-import { type Finding, formatPath } from '../model/validation.ts';
+import type { Finding } from '../model/validation.ts';
 
 /** What a field names. `cluster`: `TOPOLOGY/REGION/CLUSTER`. `output`: an object to write. */
 type Named =
@@ -119,19 +119,6 @@ export function foreignReferences(kind: string, spec: unknown, namespace: string
     return reference.name;
   });
   return found;
-}
-
-const CAN_BE_SHARED: readonly Named[] = ['service', 'artifact', 'object'];
-
-/** NS2. `spec`: with full names. */
-export function checkReferences(kind: string, spec: unknown, namespace: string): Finding[] {
-  return foreignReferences(kind, spec, namespace)
-    .filter(({ named }) => !CAN_BE_SHARED.includes(named))
-    .map(({ named, path }) => ({
-      path: ['spec', ...path],
-      field: formatPath(['spec', ...path]),
-      message: `names another namespace; the ${named} must be in ${namespace}`,
-    }));
 }
 
 function mapReferences<Spec>(kind: string, spec: Spec, map: (one: Reference) => string): Spec {

@@ -1,21 +1,61 @@
 /** Turns the names in a manifest into full names. The API does this once (ADR 0041). */
-import { namespaceOf } from '../base/namespaces.ts';
+import type * as z from 'zod/mini';
+import { DEFAULT_NAMESPACE, namespaceOf } from '../base/namespaces.ts';
 import { ok, type Result, refused } from '../base/result.ts';
 import { fullNameOf } from '../model/names.ts';
-import type { Finding } from '../model/validation.ts';
+import { type Finding, formatPath, validate } from '../model/validation.ts';
 import type { Resource } from './kind.ts';
-import { checkReferences, REFERENCE_FIELDS, withFullNames } from './references.ts';
+import { foreignReferences, withFullNames, withRelativeNames } from './references.ts';
+import { kindNamed } from './registry.ts';
+
+type Resolved<T> = Result<T, readonly Finding[]>;
 
 /** `fallback`: the namespace if the manifest names none. */
-export function resolveNames(
-  resource: Resource,
-  fallback: string,
-): Result<Resource, readonly Finding[]> {
-  const { kind, metadata } = resource;
-  if (!(kind in REFERENCE_FIELDS)) return ok(resource);
-  const name = fullNameOf(metadata, fallback);
-  const spec = withFullNames(kind, resource.spec, namespaceOf(name));
-  const findings = checkReferences(kind, spec, namespaceOf(name));
+export function resolveNames(resource: Resource, fallback: string): Resolved<Resource> {
+  const kind = kindNamed(resource.kind);
+  if (!kind?.isNamespaced) return ok(resource);
+  const name = fullNameOf(resource.metadata, fallback);
+  const named = { ...resource, metadata: { name, labels: resource.metadata.labels } };
+  return resolveSpec(kind, named, namespaceOf(name));
+}
+
+/** `holder`: a manifest or a run, which `schema` has accepted. */
+export function resolveSpec<T extends { readonly spec?: unknown }>(
+  { kind, schema }: { readonly kind: string; readonly schema: z.core.$ZodType },
+  holder: T,
+  namespace: string,
+): Resolved<T> {
+  const spec = withFullNames(kind, holder.spec, namespace);
+  const findings = [...checkBorders(kind, spec, namespace), ...checkNodes(spec, namespace)];
   if (findings.length > 0) return refused(findings);
-  return ok({ ...resource, metadata: { name, labels: metadata.labels }, spec });
+  if (spec === holder.spec) return ok(holder);
+  // The log and the views have to pass the schema, too. `db` and `db.shop` may be the same now.
+  for (const form of [spec, withRelativeNames(kind, spec, namespace)]) {
+    const checked = validate(schema, { ...holder, spec: form });
+    if (!checked.ok) return checked;
+  }
+  return ok({ ...holder, spec });
+}
+
+const CAN_BE_SHARED: readonly string[] = ['service', 'artifact', 'object'];
+
+/** NS2. */
+function checkBorders(kind: string, spec: unknown, namespace: string): Finding[] {
+  return foreignReferences(kind, spec, namespace)
+    .filter(({ named }) => !CAN_BE_SHARED.includes(named))
+    .map(({ named, path }) =>
+      findingAt(path, `names another namespace; the ${named} must be in ${namespace}`),
+    );
+}
+
+/** The files of a node belong to the machine, and all teams would share their names. */
+function checkNodes(spec: unknown, namespace: string): Finding[] {
+  const isForNodes = typeof spec === 'object' && spec !== null && 'nodes' in spec;
+  if (!isForNodes || namespace === DEFAULT_NAMESPACE) return [];
+  return [findingAt(['nodes'], 'only the namespace default can give files to nodes')];
+}
+
+function findingAt(inSpec: Finding['path'], message: string): Finding {
+  const path = ['spec', ...inSpec];
+  return { path, field: formatPath(path), message };
 }

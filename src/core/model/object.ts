@@ -3,6 +3,7 @@ import * as z from 'zod/mini';
 import { limits } from '../base/limits.ts';
 import { NAMESPACE_SOURCE, namespaceOfKey, shortKey } from '../base/namespaces.ts';
 import { blobBytesSchema, hashSchema } from './artifact.ts';
+import { sharedWithSchema } from './names.ts';
 
 /** See `namespaceOfKey`. */
 const PREFIX = `(?:${NAMESPACE_SOURCE}(?:\\.[1-9]\\d?)?:)?`;
@@ -57,6 +58,8 @@ export const objectValueSchema = z.strictObject({
   bytes: blobBytesSchema,
   /** It is set only if it has this version now. 0: only if it does not exist. */
   ifVersion: z.optional(z.int().check(z.minimum(0))),
+  /** The other namespaces that may read it. Without it, they stay the same. */
+  sharedWith: z.optional(sharedWithSchema),
 });
 export type ObjectValue = z.output<typeof objectValueSchema>;
 
@@ -67,6 +70,8 @@ export const objectViewSchema = z.strictObject({
   /** Each change of any object has a higher one. */
   version: z.int(),
   updatedAtMs: z.number(),
+  /** The other namespaces that may read it. */
+  sharedWith: z.optional(z.array(z.string())),
   /** For an object of the parent: when it was read there. */
   readAtMs: z.optional(z.number()),
 });

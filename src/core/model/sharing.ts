@@ -3,7 +3,7 @@
  *
  *  NS4. Another namespace can use it only while its owner lists that namespace in `sharedWith`.
  */
-interface Shared {
+export interface Shared {
   readonly sharedWith?: readonly string[] | undefined;
 }
 

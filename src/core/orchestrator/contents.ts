@@ -164,6 +164,17 @@ function blobsOf(state: Contents, spec: ServiceSpec): ServiceSpec['blobs'] {
   return blobs.length === 0 ? undefined : blobs;
 }
 
+/** Without the artifacts that their owners share no longer. `spec`: with its contents. */
+export function withoutUnshared(all: Contents, spec: ServiceSpec): ServiceSpec {
+  const { blobs = [], namespace = DEFAULT_NAMESPACE } = spec;
+  const usable = contentsFor(all, namespace);
+  const kept = blobs.filter(
+    ({ name }) => namespaceOf(name) === namespace || usable.resource('Artifact', name),
+  );
+  if (kept.length === blobs.length) return spec;
+  return { ...spec, blobs: kept.length === 0 ? undefined : kept };
+}
+
 function variantOf({ variant }: PlainSpec): Pick<PlainSpec, 'variant'> {
   return variant === undefined ? {} : { variant };
 }

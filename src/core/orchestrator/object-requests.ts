@@ -1,4 +1,6 @@
 /** Changes of objects. Their bytes are on a majority of the voters already. */
+
+import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits.ts';
 import { ok } from '../base/result.ts';
 import { type RequestHandler, refuseRequest } from './request-handler.ts';
@@ -15,7 +17,12 @@ export const setObjects: RequestHandler<'setObjects'> = (state, { objects }, _ch
   if (state.objects.size + added > limits.objects)
     return refuseRequest('limit_reached', `${limits.objects} objects in one orchestrator`);
   const name = objects.length === 1 ? (objects[0]?.key ?? '') : `${objects.length} objects`;
-  const changed = objects.filter(({ sha256 }, index) => present[index]?.sha256 !== sha256);
+  const changed = objects.filter(({ sha256, sharedWith }, index) => {
+    const before = present[index];
+    return (
+      before?.sha256 !== sha256 || (sharedWith && !isEqual(sharedWith, before.sharedWith ?? []))
+    );
+  });
   for (const object of changed) state.objects.set(object, atMs);
   if (changed.length === 0) return ok({ effect: 'unchanged', name });
   return ok({ effect: added === objects.length ? 'created' : 'changed', name });

@@ -1,6 +1,8 @@
 /** Which objects an instance or a task of a child may read and write (Z6 in ADR 0030). */
+
+import { scopeOfInstance, scopeOfRun } from '../access/scopes.ts';
+import { ProgramObjects } from '../artifacts/program-objects.ts';
 import { CodedError } from '../model/errors.ts';
-import type { ObjectUse } from '../model/object.ts';
 import type { OrchestratorState } from './state.ts';
 
 /** `id`: of the instance or of the attempt. Throws `not_found` if the child does not run it. */
@@ -8,13 +10,14 @@ export function objectUsesOf(
   { instances, services, tasks }: OrchestratorState,
   child: string,
   id: string,
-): readonly ObjectUse[] {
+): ProgramObjects {
   const instance = instances.get(id);
   if (instance?.child === child) {
     const spec = services.get(instance.service)?.specs.get(instance.generation);
-    if (spec) return spec.objects;
+    if (spec) return new ProgramObjects(spec.objects, scopeOfInstance(id));
   }
   const leased = tasks.leases.of(child).parts.get(id);
-  if (leased) return tasks.workOf(leased.run).program.objects;
+  if (leased)
+    return new ProgramObjects(tasks.workOf(leased.run).program.objects, scopeOfRun(leased.run.id));
   throw new CodedError('not_found', `${id} on ${child}`);
 }

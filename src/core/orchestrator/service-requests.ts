@@ -11,6 +11,7 @@ import { clampReplicas } from './apply-users.ts';
 import type { Changes, RequestAnswer } from './changes.ts';
 import { explainMissing, missingContents, resourcesUsedBy } from './contents.ts';
 import { cancelTransfer, endLiveMove, liveMoveObstacle } from './live-move-requests.ts';
+import { findTakenPort, findUnshared } from './namespace-borders.ts';
 import { replicasOf } from './places.ts';
 import {
   describeTarget,
@@ -19,7 +20,7 @@ import {
   MOVE_TIMEOUT_MS,
   type ServiceRecord,
 } from './records.ts';
-import { type RequestHandler, refuseRequest } from './request-handler.ts';
+import { type RequestHandler, type RequestOf, refuseRequest } from './request-handler.ts';
 import { addService, changeService, finishService, markDeleting } from './services.ts';
 import type { OrchestratorState } from './state.ts';
 import { noteVersion } from './versions.ts';
@@ -34,14 +35,8 @@ export const applyService: RequestHandler<'applyService'> = (state, request, cha
       `service ${name} is being deleted; apply it again when its instances have stopped`,
     );
   const replicas = replicasAfter(service, spec);
-  const wanted = wantedInstances(state) - (service?.replicas ?? 0) + replicas;
-  if (wanted > limits.instances)
-    return refuseRequest('limit_reached', `${limits.instances} instances in one orchestrator`);
-  if (spec.volumes.length > 0 && state.volumes.size >= limits.volumeSets)
-    return refuseRequest('limit_reached', `the volumes of ${limits.volumeSets} instances`);
-  const missing = missingContents(state, spec, namespaceOf(name));
-  if (missing.length > 0)
-    return refuseRequest('conflict', explainMissing(`service ${name}`, missing));
+  const refusal = checkService(state, request, replicas - (service?.replicas ?? 0));
+  if (refusal) return refusal;
   if (!service) {
     if (state.services.size >= limits.services)
       return refuseRequest('limit_reached', `${limits.services} services in one orchestrator`);
@@ -82,6 +77,32 @@ export const applyService: RequestHandler<'applyService'> = (state, request, cha
   }
   return ok({ effect: 'changed', name });
 };
+
+/** `added`: how many more instances it wants. Null: the service can be applied. */
+function checkService(
+  state: OrchestratorState,
+  { name, spec }: RequestOf<'applyService'>,
+  added: number,
+): RequestAnswer | null {
+  if (wantedInstances(state) + added > limits.instances)
+    return refuseRequest('limit_reached', `${limits.instances} instances in one orchestrator`);
+  if (spec.volumes.length > 0 && state.volumes.size >= limits.volumeSets)
+    return refuseRequest('limit_reached', `the volumes of ${limits.volumeSets} instances`);
+  const namespace = namespaceOf(name);
+  const taken = findTakenPort(state, spec, namespace);
+  if (taken !== undefined)
+    return refuseRequest(
+      'conflict',
+      `another namespace publishes ${taken}; choose another port or host`,
+    );
+  const missing = [
+    ...missingContents(state, spec, namespace),
+    ...findUnshared(state, 'Service', spec, namespace),
+  ];
+  if (missing.length > 0)
+    return refuseRequest('conflict', explainMissing(`service ${name}`, missing));
+  return null;
+}
 
 export const deleteService: RequestHandler<'deleteService'> = (state, { name }, changes) => {
   const service = state.services.get(name);

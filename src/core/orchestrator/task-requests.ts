@@ -5,9 +5,10 @@
 
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
-import { namespaceOfId } from '../base/namespaces.ts';
+import { namespaceOfId, namespaceOfKey } from '../base/namespaces.ts';
 import { ok, type Result, refused } from '../base/result.ts';
 import type { RequestRefusal, RunRequest } from '../model/requests.ts';
+import { mayUse } from '../model/sharing.ts';
 import { type DeclaredTask, workOf } from '../model/task.ts';
 import type { TaskWork } from '../model/task-messages.ts';
 import { findQuotaRefusal } from '../quotas/check-request.ts';
@@ -145,7 +146,8 @@ function withPresentContents(state: OrchestratorState, run: NewRun): Refusable<N
   const blobs = [...(complete.blobs ?? [])];
   for (const { object: key, path } of inputs) {
     const object = state.objects.get(key);
-    if (!object) return refuse('conflict', `run ${run.id} needs the object ${key}`);
+    if (!object || !mayUse(namespace, namespaceOfKey(key), object))
+      return refuse('conflict', `run ${run.id} needs the object ${key}`);
     const { bytes, sha256 } = object;
     blobs.push({ name: key, path, sha256, bytes, folder: false });
   }

@@ -6,9 +6,11 @@
  */
 import { levelOf } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
+import { DEFAULT_NAMESPACE, namespaceOf, namespaceOfId } from '../base/namespaces.ts';
 import { ABOVE, type ServiceTarget } from '../model/connections.ts';
 import { CodedError } from '../model/errors.ts';
 import { isSilent } from './failure-detection.ts';
+import { isSharedWith } from './namespace-borders.ts';
 import { isForEachPlace } from './places.ts';
 import type { InstanceRecord, ServiceRecord } from './records.ts';
 import { assignmentOf, parentKey } from './services.ts';
@@ -30,7 +32,7 @@ export interface UsedService {
   readonly assignment?: string | undefined;
 }
 
-/** Throws `not_found` if the use is not declared (U1). */
+/** Throws `not_found` if the use is not declared (U1), or the service is not shared (NS4). */
 export function findUsedService(context: ViewContext, use: ServiceUse): UsedService {
   const { state } = context;
   const { child, instance, service } = use;
@@ -38,9 +40,14 @@ export function findUsedService(context: ViewContext, use: ServiceUse): UsedServ
   if (owner?.owner === 'parent') return { instances: null, assignment: assignmentOf(owner) };
   if (instance === undefined && state.children.get(child)?.record.kind !== 'cluster')
     throw new CodedError('not_found', 'an instance of this node');
+  const user = owner ? namespaceOf(owner.service) : DEFAULT_NAMESPACE;
+  // Only `default` reaches across levels. Other namespaces of the same name are unrelated.
+  const crossesLevels = user === DEFAULT_NAMESPACE && namespaceOf(service) === DEFAULT_NAMESPACE;
   const used = state.services.get(service);
-  if (used) return { instances: readyInstances(context, used.key) };
-  if (state.upstream === null) throw new CodedError('not_found', `service ${service}`);
+  if (used?.owner === 'user' && (owner ? isSharedWith(used, user) : crossesLevels))
+    return { instances: readyInstances(context, used.key) };
+  if (state.upstream === null || !crossesLevels)
+    throw new CodedError('not_found', `service ${service}`);
   return { instances: null };
 }
 
@@ -120,7 +127,9 @@ export function assignedTargets(
   service: string,
 ): readonly ServiceTarget[] {
   const isMeant = (id: string) => assignment === undefined || levelOf(id) === levelOf(assignment);
-  const ids = state.servicesOfParent(service).map(assignmentOf).filter(isMeant);
+  const user = namespaceOfId(assignment ?? '');
+  const shared = state.servicesOfParent(service).filter((one) => isSharedWith(one, user));
+  const ids = shared.map(assignmentOf).filter(isMeant);
   return ids.map((id) => ({ id, isHere: true }));
 }
 

@@ -3,6 +3,7 @@
  * only grow. To return to an earlier version means to use its spec again in a new one.
  */
 import { must } from '../base/assert.ts';
+import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits.ts';
 import { namespaceOf } from '../base/namespaces.ts';
 import type { ServiceSpec } from '../model/service.ts';
@@ -11,7 +12,7 @@ import { writeSpec } from '../model/stored-spec.ts';
 import { clampReplicas } from './apply-users.ts';
 import type { Changes } from './changes.ts';
 import type { Decision } from './commands.ts';
-import { missingContents } from './contents.ts';
+import { missingContents, withoutUnshared } from './contents.ts';
 import { isForEachPlace, replicasOf } from './places.ts';
 import type { ServiceRecord, VersionCause, VersionRecord } from './records.ts';
 import type { OrchestratorState } from './state.ts';
@@ -97,9 +98,11 @@ export function returnTo(
   { target, cause, atMs }: Return,
   changes: Changes,
 ): void {
-  const { declared, generation: sameAs } = target;
+  const sameAs = target.generation;
   const present = must(service.specs.get(service.generation), 'present spec');
-  const spec = specOf(service, target);
+  // An earlier version does not give access back that has ended (NS4).
+  const declared = target.declared && withSharingOf(present, target.declared);
+  const spec = withSharingOf(present, withoutUnshared(state, specOf(service, target)));
   // A number of instances stays as it is.
   if (isForEachPlace(present) || isForEachPlace(spec)) service.replicas = replicasOf(spec);
   else if (spec.selfOrganising)
@@ -121,6 +124,10 @@ export function returnTo(
   service.updatedAtMs = atMs;
   dropUnusedSpecs(state, service);
   changes.changedServices.add(service.key);
+}
+
+function withSharingOf({ sharedWith }: ServiceSpec, spec: ServiceSpec): ServiceSpec {
+  return isEqual(sharedWith, spec.sharedWith) ? spec : { ...spec, sharedWith };
 }
 
 /** Applies the leader's verdict on the present version, unless there is a newer one. */

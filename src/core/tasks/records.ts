@@ -2,8 +2,10 @@
  * The records of runs in the replicated state. They are stored in snapshots, so their fields keep
  * their names. Fields without a value are left out, because there can be many thousand records.
  */
+
+import { DEFAULT_NAMESPACE, namespaceOf } from '../base/namespaces.ts';
 import type { EndState } from '../model/task.ts';
-import type { TaskReport } from '../model/task-messages.ts';
+import type { TaskReport, TaskWork } from '../model/task-messages.ts';
 
 /** The one result of a part (V1). */
 export interface PartEnd extends Omit<TaskReport, 'id' | 'failures'> {
@@ -95,4 +97,9 @@ export function parseAttemptId(
 ): { readonly runId: string; readonly index: number; readonly attempt: number } | null {
   const [, runId, index, attempt] = ATTEMPT.exec(id) ?? [];
   return runId === undefined ? null : { runId, index: Number(index), attempt: Number(attempt) };
+}
+
+/** A run of the parent does not wait in a queue of the cluster's namespace of the same name. */
+export function queueOf({ isOfParent }: TaskRun, { rules: { queue } }: TaskWork): string {
+  return isOfParent && namespaceOf(queue) !== DEFAULT_NAMESPACE ? `${queue}.1` : queue;
 }

@@ -25,6 +25,7 @@ import {
   type PartOfRun,
   type PartRecord,
   parseAttemptId,
+  queueOf,
   type RunPlaces,
   type TaskRun,
 } from './records.ts';
@@ -190,7 +191,7 @@ export class TaskQueue {
 
   #waitingIn(queue: string): WaitingPart[] {
     const waiting = [...this.#waitingParts.values()];
-    return waiting.filter(({ run }) => this.workOf(run).rules.queue === queue);
+    return waiting.filter(({ run }) => queueOf(run, this.workOf(run)) === queue);
   }
 
   /** V3. */
@@ -303,8 +304,9 @@ export class TaskQueue {
     this.waiting.add(waiting);
   }
 
-  #rankOf({ createdAtMs, isDeclared, name }: TaskRun, { rules }: TaskWork): number {
-    const rank = RANKS[this.#orders.get(rules.queue) ?? 'fifo'];
+  #rankOf(run: TaskRun, work: TaskWork): number {
+    const [{ createdAtMs, isDeclared, name }, { rules }] = [run, work];
+    const rank = RANKS[this.#orders.get(queueOf(run, work)) ?? 'fifo'];
     const learnedMs = isDeclared ? this.triggers.lastRanMsOf(name) : undefined;
     const expectedMs = rules.expected ?? learnedMs ?? UNKNOWN_MS;
     return rank({ createdAtMs, priority: rules.priority, expectedMs });

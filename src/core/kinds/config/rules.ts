@@ -4,7 +4,9 @@
  */
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits.ts';
+import { namespaceOf } from '../../base/namespaces.ts';
 import { ok, refused } from '../../base/result.ts';
+import { mayUse, type Shared } from '../../model/sharing.ts';
 import type { DeclaredTask } from '../../model/task.ts';
 import { resourcesUsedBy } from '../../orchestrator/contents.ts';
 import type { ResourceRecord, ServiceRecord } from '../../orchestrator/records.ts';
@@ -77,9 +79,12 @@ export function contentsRules<Spec extends ForNodes>({
       const present = state.resource(kind, name);
       if (!present) return refused({ code: 'not_found', what: `${singular} ${name}`, details: [] });
       const resource = `${kind}/${name}`;
+      // Another team cannot keep the owner from deleting what it shares no longer.
+      const mayUseIt = (user: string) =>
+        mayUse(namespaceOf(user), namespaceOf(name), present.spec as Shared);
       const users = [
-        ...usersOf(state, resource).map(({ key }) => key),
-        ...tasksThatUse(state, resource),
+        ...usersOf(state, resource).flatMap(({ key }) => (mayUseIt(key) ? key : [])),
+        ...tasksThatUse(state, resource).flatMap((task) => (mayUseIt(task) ? `task ${task}` : [])),
       ];
       if (users.length > 0)
         return refused({
@@ -107,7 +112,7 @@ function tasksThatUse(state: OrchestratorState, resource: string): string[] {
   return state
     .resourcesOf('Task')
     .filter(({ spec }) => resourcesUsedBy(spec as DeclaredTask).includes(resource))
-    .map(({ name }) => `task ${name}`);
+    .map(({ name }) => name);
 }
 
 /**

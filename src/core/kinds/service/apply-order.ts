@@ -7,6 +7,7 @@ import type { Nearness } from '../../model/nearness.ts';
 interface NamedService {
   readonly metadata: { readonly name: string };
   readonly spec: {
+    readonly sharedWith?: readonly string[] | undefined;
     readonly uses: readonly { readonly service: string; readonly near?: Nearness | undefined }[];
   };
 }
@@ -26,5 +27,8 @@ export function inApplyOrder<T extends NamedService>(services: readonly T[]): T[
     reversed.push(service);
   };
   for (const service of services.toReversed()) visit(service);
-  return reversed.toReversed();
+  const ordered = reversed.toReversed();
+  // Another namespace can name a service only once it is shared.
+  const isShared = ({ spec }: T) => spec.sharedWith !== undefined;
+  return [...ordered.filter(isShared), ...ordered.filter((service) => !isShared(service))];
 }

@@ -5,6 +5,7 @@ import { namespaceOf } from '../../base/namespaces.ts';
 import { ok, refused } from '../../base/result.ts';
 import type { DeclaredTask } from '../../model/task.ts';
 import { explainMissing, missingContents } from '../../orchestrator/contents.ts';
+import { findUnshared } from '../../orchestrator/namespace-borders.ts';
 import type { OrchestratorState } from '../../orchestrator/state.ts';
 import type { ResourceRules } from '../kind.ts';
 
@@ -19,7 +20,11 @@ export const taskRules: ResourceRules<DeclaredTask> = {
       const what = `${limits.tasks} tasks in one orchestrator`;
       return refused({ code: 'limit_reached', what, details: [] });
     }
-    const missing = missingContents(state, spec, namespaceOf(name));
+    const namespace = namespaceOf(name);
+    const missing = [
+      ...missingContents(state, spec, namespace),
+      ...findUnshared(state, KIND, spec, namespace),
+    ];
     if (missing.length > 0) {
       const what = explainMissing(`task ${name}`, missing);
       return refused({ code: 'conflict', what, details: [] });

@@ -1,6 +1,7 @@
 /** What applying and deleting a Topology does to the state. The leader then forms its clusters. */
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits.ts';
+import { shortName } from '../../base/namespaces.ts';
 import { ok, refused } from '../../base/result.ts';
 import { DEFAULT_QUEUE } from '../../model/operation-limits.ts';
 import type { TopologySpec } from '../../model/topology.ts';
@@ -104,7 +105,7 @@ function findRefusal(
       : refuse(`operation ${last.id} is changing ${name}; wait for its end, or delete it`);
   if (!isSame && formations.goals.get(name)?.beforeCanary)
     return refuse(`${name} has canaries that wait; promote or revert them first`);
-  if (spec.queue !== DEFAULT_QUEUE && !state.resource('Queue', spec.queue)) {
+  if (shortName(spec.queue) !== DEFAULT_QUEUE && !state.resource('Queue', spec.queue)) {
     const message = `there is no queue ${spec.queue}`;
     const details = [{ field: 'spec.queue', message }];
     return refused({ code: 'invalid_manifest', what: message, details });

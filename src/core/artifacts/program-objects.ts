@@ -1,0 +1,66 @@
+/**
+ * The objects of one instance or task: what its keys mean, and what it may do (Z6, NS4).
+ *
+ * A program of the parent keeps what it writes at its cluster, under `shop.1:KEY`. So its objects
+ * never mix with those of the cluster's own `shop`. Only `default` is the same on all levels.
+ */
+import type { Scope } from '../access/principal.ts';
+import { splitLevel } from '../base/ids.ts';
+import {
+  DEFAULT_NAMESPACE,
+  fullKey,
+  namespaceOfKey,
+  relativeKey,
+  shortKey,
+} from '../base/namespaces.ts';
+import { isAllowed, type ObjectUse, type ObjectView } from '../model/object.ts';
+import { mayUse } from '../model/sharing.ts';
+
+export class ProgramObjects {
+  readonly #uses: readonly ObjectUse[];
+  readonly #scope: Scope;
+
+  constructor(uses: readonly ObjectUse[], scope: Scope) {
+    this.#uses = uses;
+    this.#scope = scope;
+  }
+
+  /** Whether the objects of `default` at the orchestrators above are those of the program, too. */
+  get readsAbove(): boolean {
+    return this.#scope.level > 0 || this.#scope.namespace === DEFAULT_NAMESPACE;
+  }
+
+  /** `written`: a key or a pattern, as the program has written it. */
+  storedKey(written: string): string {
+    const { level, namespace } = this.#scope;
+    const full = fullKey(written, namespace);
+    const owner = namespaceOfKey(full);
+    const isInDefault = owner === DEFAULT_NAMESPACE && namespace === DEFAULT_NAMESPACE;
+    return level === 0 || isInDefault ? full : `${owner}.${level}:${shortKey(full)}`;
+  }
+
+  /** Whether its spec names the key. Only the owner writes an object. */
+  mayAsk(written: string, write: boolean): boolean {
+    const { namespace } = this.#scope;
+    const full = fullKey(written, namespace);
+    const owner = namespaceOfKey(full);
+    if (splitLevel(owner).level > 0 || (write && owner !== namespace)) return false;
+    return isAllowed(this.#uses, full, write);
+  }
+
+  /** The object as the program knows it. Null: it may not read it. */
+  show({ sharedWith, ...object }: ObjectView): ObjectView | null {
+    const { namespace } = this.#scope;
+    const owner = splitLevel(namespaceOfKey(object.key)).name;
+    const key = relativeKey(fullKey(shortKey(object.key), owner), namespace);
+    const mayRead = this.storedKey(key) === object.key && this.mayAsk(key, false);
+    return mayRead && mayUse(namespace, owner, { sharedWith }) ? { ...object, key } : null;
+  }
+}
+
+/** The key under which the parent has an object. Null: it belongs to this level alone. */
+export function keyAtParent(key: string): string | null {
+  const { level, name } = splitLevel(namespaceOfKey(key));
+  if (level === 0) return name === DEFAULT_NAMESPACE ? key : null;
+  return fullKey(shortKey(key), level === 1 ? name : `${name}.${level - 1}`);
+}
