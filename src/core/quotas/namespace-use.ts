@@ -6,14 +6,14 @@
  *  QU1. No entry of the log raises the use of a resource to more than its quota.
  *  QU2. A quota stops nothing. An entry that raises no exceeded resource is applied.
  *  QU3. What may grow without a request counts with its largest size: a self-organising service, a
- *       scaling policy, a service with variants, and an update that may be taken back.
+ *       scaling policy, and an update that may be taken back.
  *  QU4. A cluster creates no more instances for each place than its parent has allowed beforehand.
  */
 
 import { must } from '../base/assert.ts';
 import { namespaceOf } from '../base/namespaces.ts';
 import { addUse, largestUse, NO_USE, useOfOne } from '../capacity/quota-use.ts';
-import { largestOf, requirementOf, ZERO } from '../capacity/vectors.ts';
+import { requirementOf } from '../capacity/vectors.ts';
 import { servicesIn } from '../kinds/namespace/rules.ts';
 import type { NamespaceSpec } from '../kinds/namespace/schema.ts';
 import type { ScalingPolicySpec } from '../kinds/scaling-policy/schema.ts';
@@ -21,7 +21,6 @@ import type { BlobReference } from '../model/artifact.ts';
 import { exceededResources, formatQuotaAmount, type Quota, type QuotaUse } from '../model/quota.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { clustersOf, type TopologySpec } from '../model/topology.ts';
-import { plainSpecsOf } from '../model/variants.ts';
 import { isOpen } from '../orchestrator/formation-records.ts';
 import { isForEachPlace } from '../orchestrator/places.ts';
 import type { InstanceRecord, ResourceRecord, ServiceRecord } from '../orchestrator/records.ts';
@@ -96,7 +95,7 @@ export function useOfSpecs(
 }
 
 function useOfInstance(spec: ServiceSpec): QuotaUse {
-  return useOfOne('instances', plainSpecsOf(spec).map(requirementOf).reduce(largestOf, ZERO));
+  return useOfOne('instances', requirementOf(spec));
 }
 
 /** Of one more instance of a service with an instance for each place. */

@@ -5,7 +5,6 @@ import { namespaceKind } from '../kinds/namespace/kind.ts';
 import { namespaceSchema } from '../kinds/namespace/schema.ts';
 import { scalingPolicySchema } from '../kinds/scaling-policy/schema.ts';
 import type { ClientRequest } from '../model/requests.ts';
-import { serviceSchema } from '../model/service.ts';
 import { taskSpecSchema, workOf } from '../model/task.ts';
 import { topologySpecSchema } from '../model/topology.ts';
 import { apply } from '../orchestrator/apply.ts';
@@ -102,20 +101,13 @@ describe('services', () => {
     expect(site.refusalOf(scale(4))).toMatch(/instances: needs 1 more, 3 of 1 in use/);
   });
 
-  it('count with their max, and with their largest variant (QU3)', () => {
+  it('that organise themselves count with their max (QU3)', () => {
     const site = new QuotaSite({ instances: 4, cpu: 1 });
     const selfOrganising = (max: number) =>
       web({ ports: [{ hostPort: 80 }], selfOrganising: { max } }, WEB);
     expect(site.refusalOf(selfOrganising(5))).toMatch(/instances: needs 5 more/);
     expect(site.refusalOf(selfOrganising(3))).toBe('');
-    const variants = [
-      { runtime: 'process', command: ['a'] },
-      { runtime: 'container', image: 'a', resources: { cpu: 0.8 } },
-    ];
-    const spec = serviceSchema.shape.spec.parse({ variants });
-    expect(site.refusalOf({ type: 'applyService', name: 'v.shop', labels: {}, spec })).toMatch(
-      /cpu: needs 800m more, 300m of 1 in use/,
-    );
+    expect(site.use).toMatchObject({ instances: 3, cpu: 0.3 });
   });
 
   it('count with the old version until an update has worked, and cannot roll back beyond (QU3)', () => {
