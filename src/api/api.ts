@@ -2,7 +2,7 @@
  * The HTTP API of an orchestrator. It opens no port. Requests come from the TLS port, and from the
  * parent over connections that this orchestrator has opened, because it may be behind NAT.
  *
- *   onRequest   authentication and authorisation (access.ts)
+ *   onRequest   authentication and authorisation (access/)
  *   preParsing  limits for the size and the time of the body (request-body.ts)
  *   validation  zod schemas (compilers.ts)
  *   handler     one file for each topic, in routes/
@@ -18,7 +18,7 @@ import fastify, {
   type LightMyRequestResponse,
 } from 'fastify';
 import type { ZodTypeProvider } from 'fastify-type-provider-zod';
-import { ANONYMOUS } from '../core/access/principal.ts';
+import { ANONYMOUS, type Principal } from '../core/access/principal.ts';
 import { FairQueue } from '../core/base/fair-queue.ts';
 import { limits as defaultLimits } from '../core/base/limits.ts';
 import { TUNNEL_PATH } from '../core/model/connections.ts';
@@ -29,10 +29,14 @@ import { asRequest } from '../formats/web-socket-proxy.ts';
 import {
   assertAccessIsNamed,
   authenticateUser,
-  checkPermission,
+  checkRoute,
   isBeforeToken,
-  principalFromParent,
-} from './access.ts';
+  MEMBER,
+} from './access/authentication.ts';
+import { BlobAccess } from './access/blob-access.ts';
+import { principalFromParent } from './access/forwarding.ts';
+import { UserBackend } from './access/user-backend.ts';
+import type { Backend } from './backend.ts';
 import { schemaController } from './compilers.ts';
 import type { Api, ApiComponents, ApiLimits, RouteContext } from './context.ts';
 import { errorBody, knownError, statusOf } from './errors.ts';
@@ -68,12 +72,13 @@ import { upgradeRoutes } from './routes/upgrades.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 import { watchRoutes } from './routes/watching.ts';
 import { whoamiRoute } from './routes/whoami.ts';
+import { senderHeader, senderOf } from './sender.ts';
 import { OpenStreams } from './streams.ts';
 
 export interface ApiServer {
   /** For the TLS port. */
   readonly handler: RequestListener;
-  /** Serves HTTP on an existing connection to the parent, which has the rights of an admin. */
+  /** Serves HTTP on an existing connection to the parent, which names its users. */
   serveConnection(connection: Duplex, options: { readonly trustedAs: 'parent' }): void;
   /** Whether the request came over such a connection. */
   isTrusted(request: IncomingMessage): boolean;
@@ -90,8 +95,15 @@ export async function createApi(
   overrides: Partial<ApiLimits> = {},
 ): Promise<ApiServer> {
   const limits: ApiLimits = { ...defaultLimits, ...overrides };
-  const context: RouteContext = { ...components, limits, streams: new OpenStreams(limits) };
+  const { backend, ...others } = components;
   const trusted = new WeakSet<object>();
+  const senders = sendersOf(backend, trusted);
+  const context: RouteContext = {
+    ...others,
+    limits,
+    streams: new OpenStreams({ clock: components.clock, identify: senders.identify }, limits),
+    blobAccess: components.blobs && new BlobAccess(components.blobs),
+  };
   const served = new Set<Duplex>();
   let handler: RequestListener = () => {};
 
@@ -112,8 +124,8 @@ export async function createApi(
 
   addBodyParser(app);
   addPieceParser(app);
-  addHooks(app, context, (request) => trusted.has(request.socket));
-  addRateLimits(app, context);
+  addHooks(app, context, senders);
+  addRateLimits(app, components);
   app.setErrorHandler((error, request, reply) => answerError(context, error, request, reply));
   app.setNotFoundHandler((request) => {
     const path = request.url.split('?', 1)[0] ?? '';
@@ -144,7 +156,7 @@ export async function createApi(
       connection.on('error', () => connection.destroy());
       app.server.emit('connection', connection);
     },
-    isTrusted: (request) => trusted.has(request.socket),
+    isTrusted: senders.isTrusted,
     inject: (options) => app.inject(options),
     openStreams: () => context.streams.count,
     async close() {
@@ -164,17 +176,17 @@ function addRoutes(routes: Api, context: RouteContext): void {
     );
     return document;
   };
-  systemRoutes(routes, context, openApiDocument);
+  systemRoutes(routes, openApiDocument);
   prometheusRoutes(routes, context);
-  resourceRoutes(routes, context);
-  serviceRoutes(routes, context);
-  resolveRoute(routes, context);
-  applyRoutes(routes, context);
+  resourceRoutes(routes);
+  serviceRoutes(routes);
+  resolveRoute(routes);
+  applyRoutes(routes);
   instanceRoutes(routes, context);
-  rebalanceRoute(routes, context);
+  rebalanceRoute(routes);
   debugRoutes(routes, context);
   topRoute(routes, context);
-  readingRoutes(routes, context);
+  readingRoutes(routes);
   runRoutes(routes, context);
   objectRoutes(routes, context);
   childRoutes(routes, context);
@@ -182,19 +194,19 @@ function addRoutes(routes: Api, context: RouteContext): void {
   poolRoutes(routes, context);
   tokenRoutes(routes, context);
   whoamiRoute(routes);
-  volumeRoutes(routes, context);
+  volumeRoutes(routes);
   watchRoutes(routes, context);
-  decisionRoutes(routes, context);
+  decisionRoutes(routes);
   auditRoutes(routes, context);
-  operationRoutes(routes, context);
+  operationRoutes(routes);
   if (context.replicas) {
-    replicaRoutes(routes, context, context.replicas);
-    directoryRoutes(routes, context, context.replicas);
+    replicaRoutes(routes, context.replicas);
+    directoryRoutes(routes, context.replicas);
   }
   if (context.upgrades) upgradeRoutes(routes, context, context.upgrades);
   const { admission, blobs, formations } = context;
   if (blobs) blobRoutes(routes, context, blobs);
-  if (admission && blobs) instanceObjectRoutes(routes, context, admission, blobs);
+  if (admission && blobs) instanceObjectRoutes(routes, admission, blobs);
   if (admission) joiningRoutes(routes, context, admission);
   if (admission && formations) formationRoutes(routes, admission, formations);
 }
@@ -222,26 +234,44 @@ function addPieceParser(app: Api): void {
   );
 }
 
+interface Senders {
+  readonly backend: Backend;
+  readonly isTrusted: (request: IncomingMessage) => boolean;
+  /** Throws a CodedError. `address`: of the client, if this counts as a use of its token. */
+  readonly identify: (request: FastifyRequest, address?: string) => Principal;
+}
+
+function sendersOf(backend: Backend, trusted: WeakSet<object>): Senders {
+  const isTrusted = (request: IncomingMessage) => trusted.has(request.socket);
+  const identify: Senders['identify'] = ({ headers, raw }, address) =>
+    isTrusted(raw)
+      ? principalFromParent(backend, headers)
+      : authenticateUser(backend, headers.authorization, address);
+  return { backend, isTrusted, identify };
+}
+
 function addHooks(
   app: Api,
   context: RouteContext,
-  isTrusted: (request: IncomingMessage) => boolean,
+  { backend, identify, isTrusted }: Senders,
 ): void {
   const { limits } = context;
   app.addHook('onRoute', assertAccessIsNamed);
   app.decorateRequest('principal');
+  app.decorateRequest('backend');
+  const components = { backend, blobAccess: context.blobAccess };
   app.addHook('onRequest', async (request, reply) => {
     const { config } = request.routeOptions;
-    request.principal = ANONYMOUS;
-    if (isBeforeToken(config)) return;
-    const isParent = isTrusted(request.raw);
-    const { authorization } = request.headers;
-    request.principal = isParent
-      ? principalFromParent(request.headers)
-      : authenticateUser(context.backend, authorization, context.addressOf?.(request.raw));
-    const { permission = 'any' } = config;
-    if (permission !== 'any') checkPermission(request.principal, permission);
-    const replicas = isParent ? [] : (context.replicaUrls?.() ?? []);
+    const isUser = !isBeforeToken(config);
+    request.principal = isUser ? identify(request, context.addressOf?.(request.raw)) : ANONYMOUS;
+    request.backend = new UserBackend(components, {
+      principal: config.access === 'certificate' ? MEMBER : request.principal,
+      sender: () => senderOf(context, request),
+      senderHeader: () => senderHeader(context, request),
+    });
+    if (!isUser) return;
+    checkRoute(request.principal, config);
+    const replicas = isTrusted(request.raw) ? [] : (context.replicaUrls?.() ?? []);
     if (replicas.length > 0) reply.header(REPLICAS_HEADER, replicas.join(' '));
   });
   const unauthenticatedLimits = { ...limits, requestBodyBytes: limits.strangerBodyBytes };

@@ -4,7 +4,7 @@
  */
 
 import type { Duplex, Readable } from 'node:stream';
-import type { Identity, Principal } from '../core/access/principal.ts';
+import type { Identity, Principal, Scope } from '../core/access/principal.ts';
 import type { Result } from '../core/base/result.ts';
 import type { PoolNode } from '../core/formation/pool.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
@@ -121,7 +121,12 @@ export interface Backend {
     sender?: Sender,
   ): Promise<Result<RequestOutcome, RequestRefusal>>;
   /** What an instance wrote, wherever below it runs. Rejects with a CodedError. */
-  instanceLogs(id: string, options: LogQuery, node?: string): Promise<Readable>;
+  instanceLogs(
+    id: string,
+    options: LogQuery,
+    node?: string,
+    isReadable?: (scope: Scope) => boolean,
+  ): Promise<Readable>;
   /**
    * A connection on which the child (a cluster) serves its own API; the child dialled it. Rejects
    * with a CodedError.
@@ -134,6 +139,8 @@ export interface Backend {
   /** Null: the request hands out or takes away no right that the principal lacks. */
   refuseEscalation(principal: Principal, request: ClientRequest): RequestRefusal | null;
   rateLimitOf(namespace: string): RateLimit | undefined;
+  /** Whether this cluster can check a forwarded user. */
+  knowsUsers(child: string): boolean;
   /** Prometheus text format. */
-  metrics(): Promise<string>;
+  metrics(withServices: boolean): Promise<string>;
 }

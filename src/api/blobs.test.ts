@@ -24,6 +24,7 @@ beforeEach(async () => {
       checkChild: () => undefined,
       receive: (blob, from, piece) => cache.receive(blob, from, piece),
       read: (blob, from) => cache.read(blob, from),
+      filesOf: (blob) => cache.filesOf(blob),
       readOwn: (blob, from) => cache.read(blob, from),
       parentObject: async () => null,
       obtain: (blob) => cache.obtain(blob),

@@ -36,7 +36,7 @@ export async function callChild(dial: DialChild, call: ChildCall): Promise<Incom
     const outgoing = httpRequest({
       method: call.method,
       path: call.path,
-      headers: { host: call.child, ...call.headers },
+      headers: { host: call.child, ...call.headers, ...framingOf(call) },
       createConnection: () => connection,
     });
     outgoing.once('response', resolve);
@@ -57,6 +57,18 @@ export async function callChild(dial: DialChild, call: ChildCall): Promise<Incom
       call.body.pipe(outgoing);
     } else outgoing.end(call.body);
   });
+}
+
+/**
+ * Node sends the body of a GET or a DELETE without framing. The cluster would take it for a request
+ * of the parent itself, which has all rights (RFC 9112, section 11.2).
+ */
+function framingOf({ body, headers }: ChildCall): Record<string, string> {
+  const isUnframed = body !== undefined && headers?.['content-length'] === undefined;
+  if (!isUnframed) return {};
+  return typeof body === 'string'
+    ? { 'content-length': String(Buffer.byteLength(body)) }
+    : { 'transfer-encoding': 'chunked' };
 }
 
 function silent(call: ChildCall): CodedError {

@@ -10,7 +10,8 @@ import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError, type ErrorDetail, withoutTitle } from '../core/model/errors.ts';
 import { validate } from '../core/model/validation.ts';
 import type { ChildView } from '../core/model/views.ts';
-import { callChild, readAnswer } from './child-api.ts';
+import type { UserBackend } from './access/user-backend.ts';
+import { readAnswer } from './child-api.ts';
 import type { RouteContext } from './context.ts';
 import { errorBodySchema, type NodeList, nodeListSchema } from './schemas.ts';
 
@@ -22,6 +23,10 @@ const SHARE_BELOW = 0.8;
 
 /** In a parent's request: it ignores fields that it does not know. Earlier releases do not. */
 export const TOLERANT_HEADER = 'tendril-tolerant';
+
+export type ChildContext = Pick<RouteContext, 'clock' | 'limits'> & {
+  readonly backend: UserBackend;
+};
 
 type Unanswered = NodeList['unanswered'];
 
@@ -39,7 +44,7 @@ interface ListsBelow<L> {
 }
 
 export async function nodesBelow(
-  context: RouteContext,
+  context: ChildContext,
   withinMs: number,
   signal: AbortSignal,
 ): Promise<NodeList> {
@@ -63,7 +68,7 @@ export function inCluster<T extends { readonly name: string }>(
 
 /** Requests a list from each cluster, with what the clusters below it have. */
 export async function listsBelow<L extends { readonly unanswered: Unanswered }>(
-  context: RouteContext,
+  context: ChildContext,
   request: ListRequest<L>,
 ): Promise<ListsBelow<L>> {
   const clusters = context.backend.children().filter((child) => child.kind === 'cluster');
@@ -87,7 +92,7 @@ export async function listsBelow<L extends { readonly unanswered: Unanswered }>(
 
 /** Resolves to the reason if there is no answer. */
 export async function listOf<L>(
-  context: RouteContext,
+  context: ChildContext,
   child: ChildView,
   { path, query, schema, signal, withinMs }: ListRequest<L>,
 ): Promise<L | string> {
@@ -98,8 +103,9 @@ export async function listOf<L>(
     withinMs: String(Math.floor(withinMs * SHARE_BELOW)),
   });
   try {
-    const { status, body } = await callCluster(context, {
+    const { status, body } = await callWithin(context, {
       child: child.name,
+      isNode: child.kind === 'node',
       method: 'GET',
       path: `${path}?${parameters}`,
       headers: { [TOLERANT_HEADER]: 'true' },
@@ -117,6 +123,7 @@ export async function listOf<L>(
 
 interface ChildRequest {
   readonly child: string;
+  readonly isNode?: boolean;
   readonly method: string;
   readonly path: string;
   readonly body?: unknown;
@@ -126,8 +133,8 @@ interface ChildRequest {
 }
 
 /** Resolves to the complete answer. Rejects with a CodedError, also after `withinMs`. */
-async function callCluster(
-  context: RouteContext,
+async function callWithin(
+  context: ChildContext,
   request: ChildRequest,
 ): Promise<{ status: number; body: unknown }> {
   const { child, method, path, body, withinMs } = request;
@@ -150,8 +157,7 @@ async function callCluster(
   };
   const call = async () => {
     const text = body === undefined ? undefined : JSON.stringify(body);
-    const dial = (name: string) => context.backend.dialChild(name);
-    const answer = await callChild(dial, {
+    const answer = await context.backend[request.isNode ? 'callNode' : 'callCluster']({
       child,
       method,
       path,
@@ -180,11 +186,11 @@ export function splitBelow(name: string): { readonly child: string; readonly res
  * name in the answer gets the prefix again. Rejects with the error of the cluster.
  */
 export async function forwardBelow(
-  context: RouteContext,
+  context: ChildContext,
   request: Omit<ChildRequest, 'child' | 'withinMs'>,
   child: string,
 ): Promise<Record<string, unknown>> {
-  const { status, body } = await callCluster(context, {
+  const { status, body } = await callWithin(context, {
     ...request,
     child,
     withinMs: context.limits.childAnswerMs,

@@ -11,10 +11,10 @@ import type {
 } from 'fastify';
 import type { ZodTypeProvider } from 'fastify-type-provider-zod';
 import type { Permission } from '../core/access/permissions.ts';
-import type { Principal } from '../core/access/principal.ts';
+import type { Principal, Scope } from '../core/access/principal.ts';
 import type { ProgramObjects } from '../core/artifacts/program-objects.ts';
 import type { limits } from '../core/base/limits.ts';
-import type { BlobReference } from '../core/model/artifact.ts';
+import type { BlobReference, FolderFile } from '../core/model/artifact.ts';
 import type { Sender } from '../core/model/audit.ts';
 import type { DebugOrder } from '../core/model/debug.ts';
 import type { ErrorCode } from '../core/model/errors.ts';
@@ -33,20 +33,24 @@ import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
 import type { UpgradeOrder, UpgradeReport } from '../core/model/upgrade.ts';
 import { validate } from '../core/model/validation.ts';
 import type { Clock } from '../ports/clock.ts';
+import type { BlobAccess } from './access/blob-access.ts';
+import type { UserBackend } from './access/user-backend.ts';
 import type { Backend } from './backend.ts';
 import { invalid, refusalError } from './errors.ts';
 import { idempotencyKeySchema } from './schemas.ts';
-import { senderOf } from './sender.ts';
 import type { OpenStreams } from './streams.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
     /** `ANONYMOUS` on routes that need no token. */
     principal: Principal;
+    backend: UserBackend;
   }
   interface FastifyContextConfig {
-    /** Of a route for users (access.ts). */
+    /** Of a route for users (access/authentication.ts). */
     permission?: Permission | 'any';
+    /** The route also accepts users whose roles hold only in clusters. These check the request. */
+    reachesClusters?: true;
     /** Of a route that needs no token. */
     access?: 'stranger' | 'certificate';
     /** Errors of this route, in addition to those of all routes. For the OpenAPI document. */
@@ -99,7 +103,9 @@ export interface BlobService {
   receive(blob: BlobReference, from: number, piece: Uint8Array): Promise<number>;
   /** Its bytes from this position on. Fetches them if they are missing here. */
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
-  /** The same, but only if the whole blob is here. */
+  /** The files of a folder whose list is here. */
+  filesOf(folder: BlobReference): Promise<readonly FolderFile[]>;
+  /** As `read`, but only if the whole blob is here. */
   readOwn(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
   /**
    * An object of the parent, or the last copy of it while the parent is away. Null: there is none.
@@ -136,6 +142,7 @@ export type ApiLimits = Pick<
   | 'requestTimeoutMs'
   | 'openStreams'
   | 'openStreamsPerToken'
+  | 'streamRightsMs'
   | 'watchBacklog'
   | 'streamHeartbeatMs'
   | 'lingerMs'
@@ -168,6 +175,7 @@ export interface ApiComponents {
     request: IncomingMessage,
     order: DebugOrder,
     sender: Sender | undefined,
+    isReachable: (scope: Scope) => boolean,
   ) => Promise<void>;
   /** Handles the requests of the parent before `handler`, as the TLS port does with others. */
   readonly gate?: RequestListener;
@@ -177,7 +185,10 @@ export interface ApiComponents {
   readonly defect: (error: unknown, where: string) => void;
 }
 
-export interface RouteContext extends ApiComponents {
+/** Routes use `request.backend`, which checks the rights of the user. */
+export interface RouteContext extends Omit<ApiComponents, 'backend'> {
+  /** Undefined without `blobs`. */
+  readonly blobAccess: BlobAccess | undefined;
   readonly limits: ApiLimits;
   readonly streams: OpenStreams;
 }
@@ -192,25 +203,12 @@ export type Api = FastifyInstance<
 
 /** Submits a write and returns its result. */
 export async function submit(
-  context: RouteContext,
   request: FastifyRequest,
   write: ClientRequest,
 ): Promise<RequestOutcome> {
-  checkEscalation(context, request, write);
-  const sender = senderOf(context, request);
-  const outcome = await context.backend.submit(write, idempotencyKey(request), sender);
+  const outcome = await request.backend.submit(write, idempotencyKey(request));
   if (!outcome.ok) throw refusalError(outcome.error);
   return { effect: outcome.value.effect, name: outcome.value.name };
-}
-
-/** Throws `forbidden`. */
-export function checkEscalation(
-  { backend }: RouteContext,
-  { principal }: FastifyRequest,
-  write: ClientRequest,
-): void {
-  const refusal = backend.refuseEscalation(principal, write);
-  if (refusal) throw refusalError(refusal);
 }
 
 /** Throws `invalid_request`. */

@@ -3,9 +3,9 @@ import type { FastifyRequest } from 'fastify';
 import { RateLimits } from '../core/access/rate-limits.ts';
 import { namespaceOf, namespaceOfId, namespaceOfKey } from '../core/base/namespaces.ts';
 import { CodedError } from '../core/model/errors.ts';
-import type { Api, RouteContext } from './context.ts';
+import type { Api, ApiComponents } from './context.ts';
 
-export function addRateLimits(api: Api, { backend, clock }: RouteContext): void {
+export function addRateLimits(api: Api, { backend, clock }: ApiComponents): void {
   const limits = new RateLimits((namespace) => backend.rateLimitOf(namespace));
   api.addHook('preValidation', async (request, reply) => {
     const refusal = limits.take(request.principal, () => namedIn(request), clock.elapsedMs());

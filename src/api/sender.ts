@@ -4,8 +4,7 @@ import { parseJson } from '../core/base/parse-json.ts';
 import { type Sender, senderSchema } from '../core/model/audit.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { parseToken } from '../core/model/token.ts';
-import { bearerToken } from './access.ts';
-import { actorOf } from './actor.ts';
+import { bearerToken } from './access/authentication.ts';
 import type { ApiComponents } from './context.ts';
 
 /** The parent says here where a request that it forwards has come from. */
@@ -16,8 +15,8 @@ type SenderContext = Pick<ApiComponents, 'addressOf' | 'name'>;
 
 /** Call it after the access was checked. Undefined on routes that need no token. */
 export function senderOf(context: SenderContext, request: FastifyRequest): Sender | undefined {
-  const name = actorOf(request);
-  if (name === undefined) return undefined;
+  const { name } = request.principal;
+  if (name === '') return undefined;
   const text = bearerToken(request.headers.authorization);
   // Only the parent gets here without a token.
   if (text === undefined) return { ...senderAtParent(request), name };

@@ -1,16 +1,20 @@
 /**
  * Streams: logs, events, watches, and forwarded answers of clusters. Their number is limited. They
- * end when the client disconnects, and when the API closes.
+ * end when the client disconnects, when the user loses a right, and when the API closes.
  */
+
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import type { FastifyReply } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { hasAllRightsOf, type Principal } from '../core/access/principal.ts';
 import { CodedError } from '../core/model/errors.ts';
-import { bearerToken } from './access.ts';
+import type { Clock } from '../ports/clock.ts';
+import { bearerToken } from './access/authentication.ts';
 
 export interface StreamLimits {
   readonly openStreams: number;
   readonly openStreamsPerToken: number;
+  readonly streamRightsMs: number;
 }
 
 /**
@@ -23,12 +27,20 @@ const INERT_HEADERS = {
   'x-content-type-options': 'nosniff',
 };
 
+export interface OpenStreamsComponents {
+  readonly clock: Clock;
+  /** The sender with the present rights. Throws a CodedError if its token has ended. */
+  readonly identify: (request: FastifyRequest) => Principal;
+}
+
 export class OpenStreams {
+  readonly #components: OpenStreamsComponents;
   readonly #limits: StreamLimits;
   /** Each with the token of its user. */
   readonly #open = new Map<AbortController, string | undefined>();
 
-  constructor(limits: StreamLimits) {
+  constructor(components: OpenStreamsComponents, limits: StreamLimits) {
+    this.#components = components;
     this.#limits = limits;
   }
 
@@ -37,7 +49,7 @@ export class OpenStreams {
   }
 
   /**
-   * Returns a signal that aborts when the client disconnects or the API closes. Throws
+   * Returns a signal that aborts when the stream has to end. Throws
    * `unavailable` if too many streams are open, in total or with one token. The parent shows no
    * token, because it counts the streams of its own users.
    */
@@ -53,11 +65,29 @@ export class OpenStreams {
       );
     const controller = new AbortController();
     this.#open.set(controller, token);
+    let cancelTimer = () => {};
+    const checkLater = () => {
+      cancelTimer = this.#components.clock.startTimer(this.#limits.streamRightsMs, () => {
+        if (this.#hasKeptRights(reply.request)) checkLater();
+        else controller.abort();
+      });
+    };
+    checkLater();
+    controller.signal.addEventListener('abort', () => cancelTimer());
     reply.raw.once('close', () => {
       this.#open.delete(controller);
       controller.abort();
     });
     return controller.signal;
+  }
+
+  #hasKeptRights(request: FastifyRequest): boolean {
+    try {
+      return hasAllRightsOf(this.#components.identify(request), request.principal);
+    } catch (error) {
+      if (error instanceof CodedError) return false;
+      throw error;
+    }
   }
 
   #countOf(token: string): number {

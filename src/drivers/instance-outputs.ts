@@ -1,6 +1,9 @@
 /** Finds the child that has the output of an instance or a task, and reads it from there. */
+
 import { type Duplex, Readable } from 'node:stream';
 import { sleep } from '../async/sleep.ts';
+import type { Scope } from '../core/access/principal.ts';
+import { scopeOfInstance, scopeOfRun } from '../core/access/scopes.ts';
 import { limits } from '../core/base/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { hasFeature } from '../core/model/features.ts';
@@ -39,19 +42,30 @@ export class InstanceOutputs {
     this.#localNode = localNode;
   }
 
-  /** `node`: the path to the node of an ended task. */
-  async read(id: string, options: LogQuery, node?: string): Promise<Readable> {
+  /**
+   * `node`: the path to the node of an ended task. `isReadable`: the id may name something of the
+   * parent, which does not exist for a user of this cluster.
+   */
+  async read(
+    id: string,
+    options: LogQuery,
+    node?: string,
+    isReadable: (scope: Scope) => boolean = () => true,
+  ): Promise<Readable> {
     const { clock, driver } = this.#components;
     const { core } = driver;
     // The id of an attempt has a dot. So has the id of a copy, for which no task is found.
     if (id.includes('.')) {
       // A cluster forgets a run when its parent has recorded the result, which contains the node.
       const task = node === undefined ? taskToRead(core.state.tasks, id) : outputOn(node, id);
-      if (task?.child === null) throw new CodedError('unavailable', `${id} has not started yet`);
-      if (task) return this.#logsOf(task.child, task.attempt, options, task.node);
+      if (task && isReadable(scopeOfRun(task.attempt.replace(/\.\d+\.\d+$/, '')))) {
+        if (task.child === null) throw new CodedError('unavailable', `${id} has not started yet`);
+        return this.#logsOf(task.child, task.attempt, options, task.node);
+      }
     }
     const instance = instanceToRead(id, core.viewContext(clock.nowMs()));
-    if (!instance) return this.#removedLogs(id, options);
+    if (!instance || !isReadable(scopeOfInstance(instance.id)))
+      return this.#removedLogs(id, options, isReadable);
     if (instance.child === null)
       throw new CodedError('unavailable', `${instance.id} has not been placed yet`);
     const logs = await this.#logsOf(instance.child, instance.id, options);
@@ -110,10 +124,15 @@ export class InstanceOutputs {
   }
 
   /** The node of an instance keeps its last output for a day after it was removed. */
-  async #removedLogs(id: string, options: LogQuery): Promise<Readable> {
+  async #removedLogs(
+    id: string,
+    options: LogQuery,
+    isReadable: (scope: Scope) => boolean,
+  ): Promise<Readable> {
     const placed = this.#components.driver.core.state.decisions
       .list(limits.decisionRecords)
-      .findLast(({ instance, service }) => instance === id || service === parentKey(id));
+      .filter(({ instance, service }) => instance === id || service === parentKey(id))
+      .findLast(({ instance }) => isReadable(scopeOfInstance(instance)));
     try {
       if (placed) return await this.#logsOf(placed.choice, placed.instance, options);
     } catch (error) {

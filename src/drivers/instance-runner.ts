@@ -87,8 +87,8 @@ export class InstanceRunner {
     } catch (error) {
       const reason = messageOf(error);
       const code = error instanceof CodedError ? error.code : 'internal';
-      if (error instanceof CodedError)
-        logger.warn({ instance: id, code, problem: reason }, 'did not start');
+      // The reason can quote the spec or the output of the program. Only its users get it.
+      if (error instanceof CodedError) logger.warn({ instance: id, code }, 'did not start');
       else logDefect(logger, error, `start of ${id}`);
       // Without a parent, no other node can take over. So this one waits for the device.
       const isNodeUnable =

@@ -13,7 +13,7 @@ import type { AuditFilter, Sender } from '../core/model/audit.ts';
 import { isConnected } from '../core/model/child-state.ts';
 import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
 import { CodedError } from '../core/model/errors.ts';
-import { versionOf } from '../core/model/features.ts';
+import { hasFeature, versionOf } from '../core/model/features.ts';
 import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { OperationView } from '../core/model/operation.ts';
 import type { ReadingSubject, ReadingsView } from '../core/model/readings-view.ts';
@@ -43,7 +43,6 @@ import { volumeViews } from '../core/orchestrator/volume-requests.ts';
 import { runViews } from '../core/tasks/run-views.ts';
 import { chooseDestination } from '../core/users/choose-destination.ts';
 import type { PolicyModule } from '../ports/policy-module.ts';
-import type { LogQuery } from '../ports/runtime.ts';
 import { locateUser, type UserPositions } from '../ports/user-positions.ts';
 import { Authenticator } from './authenticator.ts';
 import { InstanceOutputs, type InstanceOutputsComponents } from './instance-outputs.ts';
@@ -56,7 +55,7 @@ export interface BackendComponents
   extends Omit<RequestCheckerComponents, 'children'>,
     InstanceOutputsComponents,
     VolumeDeletionComponents {
-  readonly metrics: () => Promise<string>;
+  readonly metrics: (withServices: boolean) => Promise<string>;
   /** Null if the operator gave no file. */
   readonly positions: UserPositions | null;
   readonly policyModule?: PolicyModule | null;
@@ -352,8 +351,8 @@ export class OrchestratorBackend {
     return isThere ? { ...request, cluster: child ?? undefined, node: undefined } : request;
   }
 
-  instanceLogs(id: string, options: LogQuery, node?: string): Promise<Readable> {
-    return this.#outputs.read(id, options, node);
+  instanceLogs(...query: Parameters<InstanceOutputs['read']>): Promise<Readable> {
+    return this.#outputs.read(...query);
   }
 
   async dialChild(child: string): Promise<Duplex> {
@@ -377,8 +376,12 @@ export class OrchestratorBackend {
 
   rateLimitOf = (namespace: string) => rateLimitOf(this.#state, namespace);
 
-  metrics(): Promise<string> {
-    return this.#components.metrics();
+  knowsUsers(child: string): boolean {
+    return hasFeature(this.#context().observations.children.get(child)?.software ?? '', 'access');
+  }
+
+  metrics(withServices: boolean): Promise<string> {
+    return this.#components.metrics(withServices);
   }
 
   get #state() {

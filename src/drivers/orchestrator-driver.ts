@@ -5,6 +5,7 @@
 
 import { InputQueue } from '../async/input-queue.ts';
 import { PendingReplies } from '../async/pending-replies.ts';
+import { isSystemEvent } from '../core/access/scopes.ts';
 import { unreachable } from '../core/base/assert.ts';
 import type { Result } from '../core/base/result.ts';
 import type { Sender } from '../core/model/audit.ts';
@@ -350,10 +351,12 @@ export class OrchestratorDriver {
           changes.set(`${effect.kind}/${effect.name}`, effect);
           break;
         case 'happened':
-          logger[effect.event.level === 'warning' ? 'warn' : 'info'](
-            { subject: effect.event.subject },
-            effect.event.message,
-          );
+          // The events of users can quote the output of their programs.
+          if (isSystemEvent(effect.event))
+            logger[effect.event.level === 'warning' ? 'warn' : 'info'](
+              { subject: effect.event.subject },
+              effect.event.message,
+            );
           for (const watcher of this.#watchers) watcher.happened(effect.event);
           break;
         default:

@@ -70,7 +70,7 @@ export function createBackend(
           ? localNode.removeVolume(owner, name)
           : deleteChildVolume({ clock, dial: (at) => backend.dialChild(at) }, child, owner, name),
       cipher: () => identity.cipher,
-      metrics: async () => {
+      metrics: async (withServices) => {
         const { createMetrics } = await import('./metrics.ts'); // few orchestrators are scraped
         const relayCounters = components.relay.counters;
         const latestReadings = () =>
@@ -82,7 +82,7 @@ export function createBackend(
           relayCounters,
           uplinkCounters,
         });
-        return metrics.text();
+        return metrics.text(withServices);
       },
       parentUrl: () => parent.url,
       group: () => group.view(),

@@ -10,7 +10,7 @@ import { Condition } from '../async/condition.ts';
 import { SerialQueue } from '../async/serial-queue.ts';
 import { keyAtParent, type ProgramObjects } from '../core/artifacts/program-objects.ts';
 import { limits } from '../core/base/limits.ts';
-import type { BlobReference } from '../core/model/artifact.ts';
+import type { BlobReference, FolderFile } from '../core/model/artifact.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { type ChildPeer, isMember } from '../core/model/membership.ts';
@@ -112,6 +112,10 @@ export class ArtifactService implements Subsystem, BlobService {
 
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
     return this.#files.cache.read(blob, from);
+  }
+
+  filesOf(folder: BlobReference): Promise<readonly FolderFile[]> {
+    return this.#files.cache.filesOf(folder);
   }
 
   readOwn(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {

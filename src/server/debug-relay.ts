@@ -8,6 +8,7 @@ import type { Duplex } from 'node:stream';
 import { WebSocketServer } from 'ws';
 import { join } from '../adapters/streams/join.ts';
 import type { StreamRequest } from '../adapters/streams/tunnel.ts';
+import type { Scope } from '../core/access/principal.ts';
 import type { Sender } from '../core/model/audit.ts';
 import { auditedAs, DEBUG_HEADER, type DebugOrder, describeAction } from '../core/model/debug.ts';
 import { CodedError } from '../core/model/errors.ts';
@@ -52,8 +53,13 @@ export class DebugRelay {
   }
 
   /** Upgrades the request, or throws a `CodedError`. `order.instance`: as the user wrote it. */
-  serveUser(request: IncomingMessage, order: DebugOrder, sender: Sender | undefined): void {
-    const target = targetOfUser(this.#context(), order.instance);
+  serveUser(
+    request: IncomingMessage,
+    order: DebugOrder,
+    sender: Sender | undefined,
+    isReachable: (scope: Scope) => boolean,
+  ): void {
+    const target = targetOfUser(this.#context(), order.instance, isReachable);
     this.#webSockets.handleUpgrade(request, request.socket, Buffer.alloc(0), (webSocket) => {
       let stream: Duplex | undefined;
       const user = new DebugSocket(webSocket, () => stream && sendHeartbeat(stream));

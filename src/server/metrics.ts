@@ -12,9 +12,11 @@ import { addReadingMetrics } from './reading-metrics.ts';
 import type { RelayCounters } from './relay.ts';
 
 export interface Metrics {
-  /** Prometheus text format. */
-  text(): Promise<string>;
+  /** Prometheus text format. A provider gets it without the metrics about services. */
+  text(withServices: boolean): Promise<string>;
 }
+
+const OF_SERVICES = /^# HELP tendril_(?:service|instances|published_port)/;
 
 /** Values are computed only when they are read. */
 export function createMetrics({
@@ -40,9 +42,10 @@ export function createMetrics({
   addPublishedPorts(registry, published);
   const setReadings = addReadingMetrics(registry);
   return {
-    text: () => {
+    text: async (withServices) => {
       setReadings(latestReadings());
-      return registry.metrics();
+      const blocks = (await registry.metrics()).split('\n\n');
+      return blocks.filter((block) => withServices || !OF_SERVICES.test(block)).join('\n\n');
     },
   };
 }

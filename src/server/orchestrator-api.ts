@@ -9,7 +9,7 @@ import { certificateFingerprint } from '../adapters/tls/fingerprint.ts';
 import { LeaderForwarding } from '../adapters/tls/leader-forwarding.ts';
 import { isCertified } from '../adapters/tls/secure-server.ts';
 import { makeToken } from '../adapters/tls/token-secret.ts';
-import { bearerToken } from '../api/access.ts';
+import { bearerToken } from '../api/access/authentication.ts';
 import { type ApiServer, createApi } from '../api/api.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { Position } from '../core/model/service.ts';

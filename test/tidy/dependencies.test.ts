@@ -210,7 +210,7 @@ function isInServer({ target }: { readonly target: string }): boolean {
   return target.startsWith('src/server/');
 }
 
-/** `src/core/model/token.ts` is in the module `core/model`, `src/api/access.ts` in `api`. */
+/** `src/core/model/token.ts` is in the module `core/model`, `src/api/errors.ts` in `api`. */
 function moduleOf(path: string): string {
   const [, first = '', second = ''] = path.split('/');
   return first === 'core' || first === 'adapters' ? `${first}/${second}` : first;

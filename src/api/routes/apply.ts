@@ -10,12 +10,11 @@ import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { inApplyOrder } from '../../core/kinds/service/apply-order.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { topologyKind } from '../../core/kinds/topology/kind.ts';
-import type { Sender } from '../../core/model/audit.ts';
 import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
 import type { ServiceSpec } from '../../core/model/service.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
-import { checkPermission } from '../access.ts';
-import { type Api, checkEscalation, idempotencyKey, type RouteContext } from '../context.ts';
+import type { UserBackend } from '../access/user-backend.ts';
+import { type Api, idempotencyKey } from '../context.ts';
 import { errorBody, refusalError } from '../errors.ts';
 import {
   type ApplyResult,
@@ -23,9 +22,8 @@ import {
   applyBodySchema,
   applyQuerySchema,
 } from '../schemas.ts';
-import { senderOf } from '../sender.ts';
 
-export function applyRoutes(api: Api, context: RouteContext): void {
+export function applyRoutes(api: Api): void {
   api.post(
     '/v1/apply',
     {
@@ -44,22 +42,22 @@ export function applyRoutes(api: Api, context: RouteContext): void {
     },
     async (request) => {
       const resources = readResources(request.body.resources);
-      for (const resource of resources)
-        checkPermission(request.principal, ofResource(resource).permissions.write);
-      for (const { kind, metadata, spec } of resources)
-        checkEscalation(context, request, { type: 'applyResource', kind, ...metadata, spec });
+      const { backend } = request;
+      for (const resource of resources) {
+        const { metadata, spec } = resource;
+        backend.checkRequest(ofResource(resource).applyRequest({ ...metadata, spec }));
+      }
       if (request.query.dryRun)
-        return { items: resources.map((resource) => difference(context, resource)) };
+        return { items: resources.map((resource) => difference(backend, resource)) };
       const key = idempotencyKey(request);
-      const sender = senderOf(context, request);
       const items = new Map<Resource, ApplyResult>();
       for (const group of inOrder(resources)) {
         const [first] = group;
         const ownKey = key && first && `${key}/${resources.indexOf(first)}`;
         const results =
           group.length > 1
-            ? await applyTopologies(context, group, ownKey, sender)
-            : [await apply(context, must(first, 'a resource'), ownKey, sender)];
+            ? await applyTopologies(backend, group, ownKey)
+            : [await apply(backend, must(first, 'a resource'), ownKey)];
         for (const [index, result] of results.entries())
           items.set(must(group[index], 'a resource'), result);
       }
@@ -122,17 +120,16 @@ function readResources(inputs: readonly unknown[]): Resource[] {
 }
 
 async function apply(
-  context: RouteContext,
+  backend: UserBackend,
   resource: Resource,
   key: string | undefined,
-  sender: Sender | undefined,
 ): Promise<ApplyResult> {
   const kind = ofResource(resource);
   const { metadata, spec } = resource;
   const result = { kind: kind.kind, name: metadata.name };
-  const declaration = context.backend.seal(kind, { ...metadata, spec });
-  const warning = context.backend.warningFor(kind, declaration) ?? undefined;
-  const outcome = await context.backend.submit(kind.applyRequest(declaration), key, sender);
+  const declaration = backend.seal(kind, { ...metadata, spec });
+  const warning = backend.warningFor(kind, declaration) ?? undefined;
+  const outcome = await backend.submit(kind.applyRequest(declaration), key);
   if (!outcome.ok)
     return { ...result, effect: 'refused', error: errorBody(refusalError(outcome.error)).error };
   const { effect } = outcome.value;
@@ -140,13 +137,12 @@ async function apply(
 }
 
 async function applyTopologies(
-  { backend }: RouteContext,
+  backend: UserBackend,
   resources: readonly Resource[],
   key: string | undefined,
-  sender: Sender | undefined,
 ): Promise<readonly ApplyResult[]> {
   const items = resources.map(({ metadata, spec }) => ({ ...metadata, spec }));
-  const outcome = await backend.submit({ type: 'applyTopologies', items }, key, sender);
+  const outcome = await backend.submit({ type: 'applyTopologies', items }, key);
   return resources.map(({ kind, metadata: { name } }, index) => {
     if (!outcome.ok)
       return {
@@ -158,7 +154,7 @@ async function applyTopologies(
   });
 }
 
-function difference({ backend }: RouteContext, resource: Resource): ApplyResult {
+function difference(backend: UserBackend, resource: Resource): ApplyResult {
   const kind = ofResource(resource);
   const { metadata, spec } = resource;
   const result = { kind: kind.kind, name: metadata.name };

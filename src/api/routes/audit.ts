@@ -22,7 +22,7 @@ const auditQuerySchema = z.strictObject({
   namespace: text,
 });
 
-export function auditRoutes(api: Api, { backend, clock }: RouteContext): void {
+export function auditRoutes(api: Api, { clock }: RouteContext): void {
   api.get(
     '/v1/audit',
     {
@@ -35,7 +35,7 @@ export function auditRoutes(api: Api, { backend, clock }: RouteContext): void {
       },
       config,
     },
-    ({ query: { limit = LISTED, withinMs, ...filter } }) => {
+    ({ backend, query: { limit = LISTED, withinMs, ...filter } }) => {
       const sinceMs = withinMs === undefined ? undefined : clock.nowMs() - withinMs;
       return { items: backend.audit.list({ ...filter, limit, sinceMs }) };
     },
@@ -52,6 +52,6 @@ export function auditRoutes(api: Api, { backend, clock }: RouteContext): void {
       },
       config,
     },
-    () => backend.audit.verify(),
+    ({ backend }) => backend.audit.verify(),
   );
 }

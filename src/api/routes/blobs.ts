@@ -2,11 +2,13 @@
  * The contents of artifacts, by their hash. Users send and read them at the leader. Children and
  * other replicas authenticate with their certificates, and any replica answers them.
  */
+
 import { Readable } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { must } from '../../core/base/assert.ts';
 import type { BlobReference } from '../../core/model/artifact.ts';
 import { type Api, type BlobService, callSignal, type RouteContext } from '../context.ts';
-import { invalid } from '../errors.ts';
+import { invalid, refusalError } from '../errors.ts';
 import { authenticatedPeer } from '../membership.ts';
 import {
   blobParamsSchema,
@@ -29,6 +31,7 @@ export function blobRoutes(api: Api, context: RouteContext, blobs: BlobService):
 }
 
 function userRoutes(api: Api, context: RouteContext, blobs: BlobService): void {
+  const access = must(context.blobAccess, 'the rules for blobs');
   api.put(
     '/v1/blobs/:sha256',
     {
@@ -47,7 +50,7 @@ function userRoutes(api: Api, context: RouteContext, blobs: BlobService): void {
       const piece = request.body ?? Buffer.alloc(0);
       if (!Buffer.isBuffer(piece)) throw invalid('Content-Type', `expected ${PIECE_TYPE}`);
       const { blob, from } = wanted(request);
-      return { received: await blobs.receive(blob, from, piece) };
+      return { received: await access.receive(request.principal, blob, from, piece) };
     },
   );
 
@@ -67,6 +70,8 @@ function userRoutes(api: Api, context: RouteContext, blobs: BlobService): void {
     async (request, reply) => {
       const signal = context.streams.enter(reply);
       const { blob, from } = wanted(request);
+      const refusal = await access.refuse(request.backend, [blob]);
+      if (refusal) throw refusalError(refusal);
       await send(reply, await blobs.read(blob, from), signal);
     },
   );

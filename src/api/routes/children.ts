@@ -5,7 +5,6 @@ import { CodedError } from '../../core/model/errors.ts';
 import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/node-use.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import { type ChildView, childViewSchema } from '../../core/model/views.ts';
-import { actorHeader } from '../actor.ts';
 import { forwardBelow, nodesBelow, splitBelow, TOLERANT_HEADER } from '../child-clusters.ts';
 import { type Api, callSignal, type RouteContext, submit } from '../context.ts';
 import {
@@ -20,7 +19,6 @@ import {
   nodesQuerySchema,
   outcomeSchema,
 } from '../schemas.ts';
-import { senderHeader } from '../sender.ts';
 
 type Kind = 'node' | 'cluster';
 
@@ -38,14 +36,18 @@ export function childRoutes(api: Api, context: RouteContext): void {
         querystring: nodesQuerySchema,
         response: { 200: nodeListSchema },
       },
-      config: { permission: 'nodes.read' },
+      config: { permission: 'nodes.read', reachesClusters: true },
     },
     async (request, reply) => {
       const { recursive, withinMs } = request.query;
-      const own = context.backend.children().filter((child) => child.kind === 'node');
+      const own = request.backend.children().filter((child) => child.kind === 'node');
       if (!recursive) return { items: own, unanswered: [] };
       const { signal } = callSignal(reply, context.clock);
-      const below = await nodesBelow(context, withinMs ?? context.limits.childAnswerMs, signal);
+      const below = await nodesBelow(
+        { ...context, backend: request.backend },
+        withinMs ?? context.limits.childAnswerMs,
+        signal,
+      );
       const items = [...own, ...below.items];
       const isOldParent = withinMs !== undefined && !request.headers[TOLERANT_HEADER];
       return { items: isOldParent ? items.map(withoutUse) : items, unanswered: below.unanswered };
@@ -61,9 +63,11 @@ export function childRoutes(api: Api, context: RouteContext): void {
         tags: ['clusters'],
         response: { 200: clusterListSchema },
       },
-      config: { permission: 'nodes.read' },
+      config: { permission: 'nodes.read', reachesClusters: true },
     },
-    () => ({ items: context.backend.children().filter((child) => child.kind === 'cluster') }),
+    (request) => ({
+      items: request.backend.children().filter((child) => child.kind === 'cluster'),
+    }),
   );
 
   api.get(
@@ -76,14 +80,18 @@ export function childRoutes(api: Api, context: RouteContext): void {
         params: nodeParamsSchema,
         response: { 200: nodeUsageViewSchema },
       },
-      config: { permission: 'nodes.read', errors: ['not_found', 'unreachable'] },
+      config: {
+        permission: 'nodes.read',
+        reachesClusters: true,
+        errors: ['not_found', 'unreachable'],
+      },
     },
     async (request, reply) => {
       const { name } = request.params;
       const below = await forward(context, request, reply, 'node', '/usage');
       if (below !== null) return below as NodeUsageView;
-      ownChild(context, 'node', name);
-      return context.backend.usageOf(name);
+      ownChild(request, 'node', name);
+      return request.backend.usageOf(name);
     },
   );
 
@@ -122,12 +130,16 @@ function oneChildRoutes(api: Api, context: RouteContext, kind: Kind): void {
         params,
         response: { 200: childViewSchema },
       },
-      config: { permission: 'nodes.read', errors: ['not_found', 'unreachable'] },
+      config: {
+        permission: 'nodes.read',
+        reachesClusters: true,
+        errors: ['not_found', 'unreachable'],
+      },
     },
     async (request, reply) => {
       const { name } = request.params;
       const below = await forward(context, request, reply, kind, '');
-      return (below as ChildView | null) ?? ownChild(context, kind, name);
+      return (below as ChildView | null) ?? ownChild(request, kind, name);
     },
   );
 
@@ -135,14 +147,18 @@ function oneChildRoutes(api: Api, context: RouteContext, kind: Kind): void {
     const below = await forward(context, request, reply, kind, action);
     if (below !== null) return below as ApplyOutcome;
     // A replica that runs no instances is not a child, but is removed with the same request.
-    if (action !== '' || context.backend.child(name) !== null) ownChild(context, kind, name);
-    return submit(context, request, own);
+    if (action !== '' || request.backend.child(name) !== null) ownChild(request, kind, name);
+    return submit(request, own);
   };
   writeRoutes(api, kind, parts, write);
   if (kind === 'node') labelRoute(api, parts, write);
 }
 
-const config = { permission: 'nodes.write', errors: ['not_found', 'unreachable'] } as const;
+const config = {
+  permission: 'nodes.write',
+  reachesClusters: true,
+  errors: ['not_found', 'unreachable'],
+} as const;
 
 type WriteChild = (
   request: FastifyRequest,
@@ -241,8 +257,8 @@ function labelRoute(api: Api, { path, tags, params }: ChildRouteParts, write: Wr
   );
 }
 
-function ownChild(context: RouteContext, kind: Kind, name: string): ChildView {
-  const child = context.backend.child(name);
+function ownChild(request: FastifyRequest, kind: Kind, name: string): ChildView {
+  const child = request.backend.child(name);
   if (child === null || child.kind !== kind) throw new CodedError('not_found', `${kind} ${name}`);
   return child;
 }
@@ -258,19 +274,15 @@ async function forward(
   const { name } = request.params as { readonly name: string };
   const below = splitBelow(name);
   if (below === null) return null;
-  ownChild(context, 'cluster', below.child);
+  ownChild(request, 'cluster', below.child);
   const key = request.headers['idempotency-key'];
   return forwardBelow(
-    context,
+    { ...context, backend: request.backend },
     {
       method: request.method,
       path: `/v1/${kind}s/${encodeURIComponent(below.rest)}${action}`,
       body: request.body ?? undefined,
-      headers: {
-        ...(typeof key === 'string' && { 'idempotency-key': key }),
-        ...actorHeader(request),
-        ...senderHeader(context, request),
-      },
+      headers: typeof key === 'string' ? { 'idempotency-key': key } : {},
       signal: callSignal(reply, context.clock).signal,
     },
     below.child,

@@ -8,11 +8,7 @@ import {
   pickHeaders,
   upgradeHeaders,
 } from '../../formats/web-socket-proxy.ts';
-import { ROLE_HEADER, roleOf } from '../access.ts';
-import { actorHeader } from '../actor.ts';
-import { callChild } from '../child-api.ts';
 import { type Api, callSignal, type RouteContext } from '../context.ts';
-import { senderHeader } from '../sender.ts';
 import { sendStream } from '../streams.ts';
 import { superviseWebSocket } from '../web-sockets.ts';
 
@@ -63,29 +59,25 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           readonly name: string;
           readonly '*': string;
         };
-        if (context.backend.child(name)?.kind !== 'cluster')
-          throw new CodedError('not_found', `cluster ${name}`);
         if (rest.startsWith('..')) throw new CodedError('not_found', rest);
         const isDebug = isUpgrade(request.raw);
-        const role = roleOf(request.principal, isDebug || method !== 'GET');
         const streaming = isDebug
           ? superviseWebSocket(context, reply)
           : context.streams.enter(reply);
         const { signal, settle } = callSignal(reply, context.clock, ANSWER_TIMEOUT_MS);
-        const answer = await callChild((child) => context.backend.dialChild(child), {
-          child: name,
-          method,
-          path: `/v1/${pathBelow(request.raw.url ?? '')}`,
-          headers: {
-            ...pickHeaders(request.headers, FORWARDED_REQUEST_HEADERS),
-            ...actorHeader(request),
-            ...senderHeader(context, request),
-            ...upgradeHeaders(request.raw),
-            [ROLE_HEADER]: role,
-          },
-          body: request.body as Readable | undefined,
-          signal,
-        }).finally(settle);
+        const answer = await request.backend
+          .callCluster({
+            child: name,
+            method,
+            path: `/v1/${pathBelow(request.raw.url ?? '')}`,
+            headers: {
+              ...pickHeaders(request.headers, FORWARDED_REQUEST_HEADERS),
+              ...upgradeHeaders(request.raw),
+            },
+            body: request.body as Readable | undefined,
+            signal,
+          })
+          .finally(settle);
         if (isDebug && answer.statusCode === 101) {
           completeUpgrade(reply.hijack().request.raw, answer);
           return;

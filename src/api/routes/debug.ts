@@ -2,6 +2,8 @@
 
 import type { FastifyReply } from 'fastify';
 import * as z from 'zod/mini';
+import { isAllowed, type Scope } from '../../core/access/principal.ts';
+import { namespaceOfTarget } from '../../core/access/scopes.ts';
 import {
   type DebugAction,
   debugCommandSchema,
@@ -10,7 +12,7 @@ import {
 } from '../../core/model/debug.ts';
 import type { ErrorCode } from '../../core/model/errors.ts';
 import { isUpgrade } from '../../formats/web-socket-proxy.ts';
-import { actorOf } from '../actor.ts';
+import { checkPermission } from '../access/needs.ts';
 import type { Api, RouteContext } from '../context.ts';
 import { invalid } from '../errors.ts';
 import { flag, integerText } from '../schemas.ts';
@@ -55,11 +57,15 @@ function options<Query>(operationId: string, summary: string, querystring: Query
 export function debugRoutes(api: Api, context: RouteContext): void {
   const open = async (reply: FastifyReply, instance: string, action: DebugAction) => {
     const { request } = reply;
+    const { principal } = request;
+    const namespace = namespaceOfTarget(instance);
+    checkPermission(principal, 'instances.exec', { namespace, level: 0 });
+    const isReachable = (scope: Scope) => isAllowed(principal, 'instances.exec', scope);
     if (!isUpgrade(request.raw) || !context.serveDebug)
       throw invalid('Upgrade', 'expected a request for a WebSocket');
     superviseWebSocket(context, reply);
-    const order = { instance, action, actor: actorOf(request) ?? '' };
-    await context.serveDebug(request.raw, order, senderOf(context, request));
+    const order = { instance, action, actor: principal.name };
+    await context.serveDebug(request.raw, order, senderOf(context, request), isReachable);
     reply.hijack();
   };
 

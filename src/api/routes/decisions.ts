@@ -1,6 +1,6 @@
 /** Decision records of placements, and the check of their hashes. */
 import { CodedError } from '../../core/model/errors.ts';
-import type { Api, RouteContext } from '../context.ts';
+import type { Api } from '../context.ts';
 import {
   chainVerdictSchema,
   decisionListSchema,
@@ -14,9 +14,7 @@ const tags = ['decisions'];
 /** By default. */
 const LISTED = 50;
 
-export function decisionRoutes(api: Api, context: RouteContext): void {
-  const { backend } = context;
-
+export function decisionRoutes(api: Api): void {
   api.get(
     '/v1/decisions',
     {
@@ -29,7 +27,9 @@ export function decisionRoutes(api: Api, context: RouteContext): void {
       },
       config: { permission: 'services.read' },
     },
-    ({ query: { limit = LISTED, after } }) => ({ items: [...backend.decisions(limit, after)] }),
+    ({ backend, query: { limit = LISTED, after } }) => ({
+      items: [...backend.decisions(limit, after)],
+    }),
   );
 
   api.get(
@@ -43,7 +43,7 @@ export function decisionRoutes(api: Api, context: RouteContext): void {
       },
       config: { permission: 'services.read' },
     },
-    () => backend.verifyDecisions(),
+    ({ backend }) => backend.verifyDecisions(),
   );
 
   api.get(
@@ -58,7 +58,7 @@ export function decisionRoutes(api: Api, context: RouteContext): void {
       },
       config: { permission: 'services.read', errors: ['not_found'] },
     },
-    ({ params: { number } }) => {
+    ({ backend, params: { number } }) => {
       const record = backend.decision(number);
       if (record === null) throw new CodedError('not_found', `decision ${number}`);
       return record;

@@ -3,7 +3,7 @@ import type { FastifyRequest } from 'fastify';
 import { CodedError } from '../../core/model/errors.ts';
 import { serviceDirectorySchema } from '../../core/model/self-organising.ts';
 import { chosenInstanceSchema } from '../../core/model/views.ts';
-import { type Api, type ReplicaGroup, type RouteContext, submit } from '../context.ts';
+import { type Api, type ReplicaGroup, submit } from '../context.ts';
 import { authenticatedPeer } from '../membership.ts';
 import {
   nameParamsSchema,
@@ -14,7 +14,7 @@ import {
 
 const tags = ['services'];
 
-export function resolveRoute(api: Api, { backend }: RouteContext): void {
+export function resolveRoute(api: Api): void {
   api.get(
     '/v1/services/:name/resolve',
     {
@@ -28,12 +28,12 @@ export function resolveRoute(api: Api, { backend }: RouteContext): void {
       },
       config: { permission: 'services.read', errors: ['not_found', 'conflict'] },
     },
-    ({ params: { name }, query }) => backend.resolve(name, query.for),
+    ({ backend, params: { name }, query }) => backend.resolve(name, query.for),
   );
 }
 
 /** For the DNS servers of the other replicas, which authenticate with their certificates. */
-export function directoryRoutes(api: Api, context: RouteContext, group: ReplicaGroup): void {
+export function directoryRoutes(api: Api, group: ReplicaGroup): void {
   const onRequest = async (request: FastifyRequest) =>
     group.checkMember(authenticatedPeer(request, group));
   const config = {
@@ -54,8 +54,8 @@ export function directoryRoutes(api: Api, context: RouteContext, group: ReplicaG
       },
       config,
     },
-    ({ params: { name } }) => {
-      const directory = context.backend.directory(name);
+    ({ backend, params: { name } }) => {
+      const directory = backend.directory(name);
       if (directory === null) throw new CodedError('not_found', `service ${name}`);
       return directory;
     },
@@ -76,7 +76,7 @@ export function directoryRoutes(api: Api, context: RouteContext, group: ReplicaG
       config: { ...config, errors: [...config.errors, 'limit_reached'] },
     },
     (request) =>
-      submit(context, request, {
+      submit(request, {
         type: 'wakeService',
         name: request.params.name,
         near: request.body.near,

@@ -7,13 +7,7 @@ import type { ProgramObjects } from '../../core/artifacts/program-objects.ts';
 import { blobOf } from '../../core/model/artifact.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type ObjectView, objectViewSchema } from '../../core/model/object.ts';
-import {
-  type Api,
-  type BlobService,
-  type JoinService,
-  type RouteContext,
-  submit,
-} from '../context.ts';
+import { type Api, type BlobService, type JoinService, submit } from '../context.ts';
 import { authenticatedPeer } from '../membership.ts';
 import {
   instanceObjectBodySchema,
@@ -62,7 +56,8 @@ class ObjectAccess {
   }
 
   /** An object that is not shared looks like one that does not exist. Rejects with `not_found`. */
-  async read(request: FastifyRequest, { backend }: RouteContext): Promise<ObjectView> {
+  async read(request: FastifyRequest): Promise<ObjectView> {
+    const { backend } = request;
     const key = this.check(request, 'read');
     const objects = this.objectsOf(request);
     const found =
@@ -75,16 +70,15 @@ class ObjectAccess {
 
 export function instanceObjectRoutes(
   api: Api,
-  context: RouteContext,
   admission: Pick<JoinService, 'peerOf'>,
   blobs: BlobService,
 ): void {
   const access = new ObjectAccess(admission, blobs);
-  readRoutes(api, context, access);
-  writeRoutes(api, context, access, blobs);
+  readRoutes(api, access);
+  writeRoutes(api, access, blobs);
 }
 
-function readRoutes(api: Api, context: RouteContext, access: ObjectAccess): void {
+function readRoutes(api: Api, access: ObjectAccess): void {
   const { onRequest } = access;
   api.get(
     PATH,
@@ -103,7 +97,7 @@ function readRoutes(api: Api, context: RouteContext, access: ObjectAccess): void
     (request) => {
       const { after, pattern } = request.query;
       const objects = access.objectsOf(request);
-      const found = context.backend.objects.matching(
+      const found = request.backend.objects.matching(
         objects.storedKey(pattern),
         after && objects.storedKey(after),
       );
@@ -126,16 +120,11 @@ function readRoutes(api: Api, context: RouteContext, access: ObjectAccess): void
       },
       config,
     },
-    (request) => access.read(request, context),
+    (request) => access.read(request),
   );
 }
 
-function writeRoutes(
-  api: Api,
-  context: RouteContext,
-  access: ObjectAccess,
-  blobs: BlobService,
-): void {
+function writeRoutes(api: Api, access: ObjectAccess, blobs: BlobService): void {
   const { onRequest } = access;
   api.put(
     `${PATH}/:key`,
@@ -157,8 +146,8 @@ function writeRoutes(
     async (request) => {
       const key = access.check(request, 'write');
       await blobs.obtainFrom(access.nodeOf(request), blobOf(request.body));
-      await submit(context, request, { type: 'setObjects', objects: [{ key, ...request.body }] });
-      return access.read(request, context);
+      await submit(request, { type: 'setObjects', objects: [{ key, ...request.body }] });
+      return access.read(request);
     },
   );
 
@@ -177,7 +166,7 @@ function writeRoutes(
     },
     (request) => {
       const pattern = access.check(request, 'write');
-      return submit(context, request, { type: 'deleteObjects', pattern });
+      return submit(request, { type: 'deleteObjects', pattern });
     },
   );
 }

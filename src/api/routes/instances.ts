@@ -29,12 +29,12 @@ const logsQuerySchema = z.strictObject({
 });
 
 export function instanceRoutes(api: Api, context: RouteContext): void {
-  viewRoutes(api, context);
-  migrateRoute(api, context);
+  viewRoutes(api);
+  migrateRoute(api);
   logsRoute(api, context);
 }
 
-function viewRoutes(api: Api, { backend }: RouteContext): void {
+function viewRoutes(api: Api): void {
   api.get(
     '/v1/instances',
     {
@@ -47,7 +47,7 @@ function viewRoutes(api: Api, { backend }: RouteContext): void {
       },
       config: { permission: 'services.read' },
     },
-    ({ query: { service } }) => ({
+    ({ backend, query: { service } }) => ({
       items: backend
         .instances()
         .filter((instance) => service === undefined || instance.service === service),
@@ -66,7 +66,7 @@ function viewRoutes(api: Api, { backend }: RouteContext): void {
       },
       config: { permission: 'services.read', errors: ['not_found'] },
     },
-    ({ params: { id } }) => {
+    ({ backend, params: { id } }) => {
       const instance = backend.instance(id);
       if (instance === null) throw new CodedError('not_found', `instance ${id}`);
       return instance;
@@ -74,7 +74,7 @@ function viewRoutes(api: Api, { backend }: RouteContext): void {
   );
 }
 
-function migrateRoute(api: Api, context: RouteContext): void {
+function migrateRoute(api: Api): void {
   api.post(
     '/v1/instances/:id/migrate',
     {
@@ -93,7 +93,7 @@ function migrateRoute(api: Api, context: RouteContext): void {
     (request) => {
       const { id } = request.params;
       const { live, ...target } = request.body;
-      return submit(context, request, {
+      return submit(request, {
         type: 'migrateInstance',
         instance: id,
         ...migrationTarget(target),
@@ -124,7 +124,7 @@ function logsRoute(api: Api, context: RouteContext): void {
       if (follow && selection.previous) throw invalid('previous', 'cannot be followed');
       const signal = context.streams.enter(reply);
       const query = { ...selection, follow, tailLines: tail, signal };
-      const logs = await context.backend.instanceLogs(request.params.id, query, node);
+      const logs = await request.backend.instanceLogs(request.params.id, query, node);
       await sendStream(reply, 200, { 'content-type': 'text/plain; charset=utf-8' }, logs, signal);
     },
   );

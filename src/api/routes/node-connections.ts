@@ -1,13 +1,14 @@
 import * as z from 'zod/mini';
 import { tolerant } from '../../core/model/compatibility.ts';
 import { CONNECTIONS_PATH, connectionViewSchema } from '../../core/model/connections.ts';
-import { callChild, readAnswer } from '../child-api.ts';
+import { seesInstance } from '../access/visibility.ts';
+import { readAnswer } from '../child-api.ts';
 import { forwardBelow, splitBelow } from '../child-clusters.ts';
 import { type Api, callSignal, type RouteContext } from '../context.ts';
 import { nodeConnectionsSchema, nodeParamsSchema } from '../schemas.ts';
 
 export function nodeConnectionRoutes(api: Api, context: RouteContext): void {
-  const { backend, clock, limits } = context;
+  const { clock, limits } = context;
   api.get(
     '/v1/nodes/:name/connections',
     {
@@ -18,21 +19,27 @@ export function nodeConnectionRoutes(api: Api, context: RouteContext): void {
         params: nodeParamsSchema,
         response: { 200: nodeConnectionsSchema },
       },
-      config: { permission: 'services.read', errors: ['not_found', 'unreachable'] },
+      config: {
+        permission: 'nodes.read',
+        reachesClusters: true,
+        errors: ['not_found', 'unreachable'],
+      },
     },
     async (request, reply) => {
-      const { name } = request.params;
+      const { backend, params, principal } = request;
+      const { name } = params;
       const { signal } = callSignal(reply, clock, limits.childAnswerMs);
       const below = splitBelow(name);
       if (below !== null) {
         const path = `/v1/nodes/${encodeURIComponent(below.rest)}/connections`;
-        const answer = await forwardBelow(context, { method: 'GET', path, signal }, below.child);
+        const call = { method: 'GET', path, signal };
+        const answer = await forwardBelow({ ...context, backend }, call, below.child);
         return tolerant(nodeConnectionsSchema).parse(answer);
       }
       const call = { child: name, method: 'GET', path: CONNECTIONS_PATH, signal };
-      const answer = await callChild((child) => backend.dialChild(child), call);
-      const connections = await readAnswer(answer, name);
-      return { name, connections: z.array(tolerant(connectionViewSchema)).parse(connections) };
+      const answer = await backend.callNode(call);
+      const all = z.array(tolerant(connectionViewSchema)).parse(await readAnswer(answer, name));
+      return { name, connections: all.filter(({ instance }) => seesInstance(principal, instance)) };
     },
   );
 }

@@ -1,4 +1,6 @@
 /** Objects: named values that change. Their contents are blobs (blobs.ts). */
+import type { FastifyRequest } from 'fastify';
+import { isAllowed } from '../../core/access/principal.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type ObjectView, objectViewSchema } from '../../core/model/object.ts';
 import type { RequestOutcome } from '../../core/model/requests.ts';
@@ -18,12 +20,11 @@ export const OBJECTS_PAGE = 1_000;
 
 export function objectRoutes(api: Api, context: RouteContext): void {
   readRoutes(api, context);
-  writeRoutes(api, context);
+  writeRoutes(api);
   childRoute(api, context);
 }
 
 function readRoutes(api: Api, context: RouteContext): void {
-  const { backend } = context;
   api.get(
     '/v1/objects',
     {
@@ -37,7 +38,7 @@ function readRoutes(api: Api, context: RouteContext): void {
       },
       config: { permission: 'objects.read' },
     },
-    ({ query: { after, pattern } }) => ({
+    ({ backend, query: { after, pattern } }) => ({
       items: backend.objects.matching(pattern, after).slice(0, OBJECTS_PAGE),
     }),
   );
@@ -56,11 +57,11 @@ function readRoutes(api: Api, context: RouteContext): void {
       },
       config: { permission: 'objects.read', errors: ['not_found'] },
     },
-    ({ params: { key } }) => objectOf(context, key),
+    (request) => objectOf(context, request, request.params.key),
   );
 }
 
-function writeRoutes(api: Api, context: RouteContext): void {
+function writeRoutes(api: Api): void {
   api.post(
     '/v1/objects',
     {
@@ -77,7 +78,7 @@ function writeRoutes(api: Api, context: RouteContext): void {
       },
     },
     (request): Promise<RequestOutcome> =>
-      submit(context, request, { type: 'setObjects', objects: request.body.objects }),
+      submit(request, { type: 'setObjects', objects: request.body.objects }),
   );
 
   api.delete(
@@ -93,7 +94,7 @@ function writeRoutes(api: Api, context: RouteContext): void {
       config: { permission: 'objects.write', errors: ['not_found'] },
     },
     (request): Promise<RequestOutcome> =>
-      submit(context, request, { type: 'deleteObjects', pattern: request.query.pattern }),
+      submit(request, { type: 'deleteObjects', pattern: request.query.pattern }),
   );
 }
 
@@ -122,13 +123,22 @@ function childRoute(api: Api, context: RouteContext): void {
         errors: ['not_found', 'certificate_refused', 'not_a_member'],
       },
     },
-    ({ params: { key } }) => objectOf(context, key),
+    (request) => objectOf(context, request, request.params.key),
   );
 }
 
-/** A cluster also knows the objects of its parent. Rejects with `not_found`. */
-async function objectOf({ backend, blobs }: RouteContext, key: string): Promise<ObjectView> {
-  const object = backend.objects.get(key) ?? (await blobs?.parentObject(key));
+/**
+ * A cluster also knows the objects of its parent. The parent does not say which level has declared
+ * one, so the user needs the permission for all namespaces. Rejects with `not_found`.
+ */
+async function objectOf(
+  { blobAccess, blobs }: RouteContext,
+  { backend }: FastifyRequest,
+  key: string,
+): Promise<ObjectView> {
+  const asksParent = isAllowed(backend.principal, 'objects.read');
+  const object = backend.objects.get(key) ?? (asksParent ? await blobs?.parentObject(key) : null);
   if (!object) throw new CodedError('not_found', `object ${key}`);
+  blobAccess?.allow(backend.principal, object.sha256); // spares the download a search
   return object;
 }

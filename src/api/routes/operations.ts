@@ -1,7 +1,7 @@
 /** The requested changes of topologies, with their steps. */
 import { CodedError } from '../../core/model/errors.ts';
 import { operationViewSchema } from '../../core/model/operation.ts';
-import { type Api, type RouteContext, submit } from '../context.ts';
+import { type Api, submit } from '../context.ts';
 import { dissolveBodySchema, list, nameParamsSchema, outcomeSchema } from '../schemas.ts';
 
 const tags = ['topologies'];
@@ -15,8 +15,7 @@ const DECISIONS = {
   orphan: { type: 'orphanTopology', summary: 'Deletes a topology, and keeps its clusters' },
 } as const;
 
-export function operationRoutes(api: Api, context: RouteContext): void {
-  const { backend } = context;
+export function operationRoutes(api: Api): void {
   for (const [word, { summary, type }] of Object.entries(DECISIONS))
     api.post(
       `/v1/topologies/:name/${word}`,
@@ -28,7 +27,7 @@ export function operationRoutes(api: Api, context: RouteContext): void {
         },
         config: { permission: 'topologies.write', errors: ['not_found', 'conflict'] },
       },
-      (request) => submit(context, request, { type, name: request.params.name }),
+      (request) => submit(request, { type, name: request.params.name }),
     );
 
   api.post(
@@ -47,7 +46,7 @@ export function operationRoutes(api: Api, context: RouteContext): void {
       const { force, stop } = request.body;
       const { name } = request.params;
       const options = { isForced: force, stopsWork: stop };
-      return submit(context, request, { type: 'dissolveTopology', name, ...options });
+      return submit(request, { type: 'dissolveTopology', name, ...options });
     },
   );
 
@@ -62,7 +61,7 @@ export function operationRoutes(api: Api, context: RouteContext): void {
       },
       config: { permission: 'topologies.read' },
     },
-    () => ({ items: [...backend.operations()] }),
+    ({ backend }) => ({ items: [...backend.operations()] }),
   );
 
   api.get(
@@ -77,7 +76,7 @@ export function operationRoutes(api: Api, context: RouteContext): void {
       },
       config: { permission: 'topologies.read', errors: ['not_found'] },
     },
-    ({ params: { name } }) => {
+    ({ backend, params: { name } }) => {
       const found = backend.operations().find(({ id }) => id === name);
       if (!found) throw new CodedError('not_found', `operation ${name}`);
       return found;

@@ -1,4 +1,5 @@
 /** Searches the free nodes of this orchestrator and of the clusters below it. */
+import type { FastifyRequest } from 'fastify';
 import { parsePosition } from '../../core/base/position.ts';
 import {
   compareDistances,
@@ -28,25 +29,28 @@ export function poolRoutes(api: Api, context: RouteContext): void {
         querystring: poolQuerySchema,
         response: { 200: poolAnswerSchema },
       },
-      config: { permission: 'nodes.read' },
+      config: { permission: 'nodes.read', reachesClusters: true },
     },
     async (request, reply) => {
       const { exact, limit, near, recursive, selector, withinMs } = request.query;
       const query = readQuery(selector, near, exact);
-      const own = searchOwn(context, query);
+      const own = searchOwn(request, query);
       if (!recursive) return { ...own, items: own.items.slice(0, limit) };
-      const below = await listsBelow(context, {
-        path: '/v1/pool',
-        query: {
-          selector,
-          ...(near === undefined ? {} : { near }),
-          ...(exact ? { exact: 'true' } : {}),
-          ...(limit === undefined ? {} : { limit: String(limit) }),
+      const below = await listsBelow(
+        { ...context, backend: request.backend },
+        {
+          path: '/v1/pool',
+          query: {
+            selector,
+            ...(near === undefined ? {} : { near }),
+            ...(exact ? { exact: 'true' } : {}),
+            ...(limit === undefined ? {} : { limit: String(limit) }),
+          },
+          schema: poolAnswerSchema,
+          withinMs: withinMs ?? context.limits.childAnswerMs,
+          signal: callSignal(reply, context.clock).signal,
         },
-        schema: poolAnswerSchema,
-        withinMs: withinMs ?? context.limits.childAnswerMs,
-        signal: callSignal(reply, context.clock).signal,
-      });
+      );
       const answers = below.lists.map(({ cluster, list }) => ({
         items: inCluster(cluster, list.items),
         nearest: inCluster(cluster, list.nearest ? [list.nearest] : [])[0] ?? null,
@@ -68,7 +72,7 @@ function readQuery(text: string, place: string | undefined, isExact = false): Po
 
 type Found = Pick<PoolAnswer, 'items' | 'nearest'>;
 
-function searchOwn({ backend }: RouteContext, query: PoolQuery): PoolAnswer {
+function searchOwn({ backend }: FastifyRequest, query: PoolQuery): PoolAnswer {
   const nodes = backend.pool();
   const viewOf = (node: PoolNode): FreeNodeView => ({
     name: node.name,

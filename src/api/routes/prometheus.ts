@@ -1,6 +1,9 @@
 /** Lets Prometheus find the instances of services, and read their metrics over the tree. */
+
+import { scopeOfInstance } from '../../core/access/scopes.ts';
 import { METRICS_PORT } from '../../core/model/connections.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { checkPermission } from '../access/needs.ts';
 import { type Api, callSignal, type RouteContext } from '../context.ts';
 import { instanceParamsSchema, prometheusTargetsSchema } from '../schemas.ts';
 import { sendStream } from '../streams.ts';
@@ -8,7 +11,7 @@ import { sendStream } from '../streams.ts';
 const tags = ['system'];
 
 export function prometheusRoutes(api: Api, context: RouteContext): void {
-  const { backend, clock, limits, readInstanceMetrics } = context;
+  const { clock, limits, readInstanceMetrics } = context;
   api.get(
     '/v1/prometheus-targets',
     {
@@ -22,7 +25,7 @@ export function prometheusRoutes(api: Api, context: RouteContext): void {
       config: { permission: 'services.read' },
     },
     (request) =>
-      backend
+      request.backend
         .instances()
         .filter(({ endpoints }) => endpoints.some(({ name }) => name === METRICS_PORT))
         .map(({ id, node, service }) => ({
@@ -48,6 +51,7 @@ export function prometheusRoutes(api: Api, context: RouteContext): void {
       config: { permission: 'logs.read', errors: ['not_found', 'unavailable', 'unreachable'] },
     },
     async (request, reply) => {
+      checkPermission(request.principal, 'logs.read', scopeOfInstance(request.params.id));
       if (!readInstanceMetrics) throw new CodedError('unavailable', 'connections with instances');
       const { signal } = callSignal(reply, clock, limits.childAnswerMs);
       const answer = await readInstanceMetrics(request.params.id, signal);

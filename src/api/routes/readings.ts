@@ -1,7 +1,7 @@
 /** What nodes, clusters and services have used, by the minute (docs/dashboard.md). */
 import { CodedError } from '../../core/model/errors.ts';
 import { READINGS_PATH, readingsViewSchema } from '../../core/model/readings-view.ts';
-import type { Api, RouteContext } from '../context.ts';
+import type { Api } from '../context.ts';
 import { nameParamsSchema, readParamsSchema } from '../schemas.ts';
 
 const response = { 200: readingsViewSchema };
@@ -11,7 +11,7 @@ const OPERATIONS = [
   ['service', 'getServiceReadings'],
 ] as const;
 
-export function readingRoutes(api: Api, { backend }: RouteContext): void {
+export function readingRoutes(api: Api): void {
   api.get(
     READINGS_PATH,
     {
@@ -23,7 +23,7 @@ export function readingRoutes(api: Api, { backend }: RouteContext): void {
       },
       config: { permission: 'nodes.read' },
     },
-    () => backend.readingsOf({ kind: 'all' }),
+    ({ backend }) => backend.readingsOf({ kind: 'all' }),
   );
   for (const [kind, operationId] of OPERATIONS)
     api.get(
@@ -41,7 +41,7 @@ export function readingRoutes(api: Api, { backend }: RouteContext): void {
           errors: ['not_found'],
         },
       },
-      ({ params: { name } }) => {
+      ({ backend, params: { name } }) => {
         const exists =
           kind === 'service' ? backend.service(name) : backend.child(name)?.kind === kind;
         if (!exists) throw new CodedError('not_found', `${kind} ${name}`);

@@ -4,13 +4,11 @@ import {
   rebalancePlanSchema,
   rebalanceRequestSchema,
 } from '../../core/model/rebalance.ts';
-import type { Api, RouteContext } from '../context.ts';
+import type { Api } from '../context.ts';
 import { refusalError } from '../errors.ts';
 import { applyQuerySchema } from '../schemas.ts';
-import { senderOf } from '../sender.ts';
 
-export function rebalanceRoute(api: Api, context: RouteContext): void {
-  const { backend } = context;
+export function rebalanceRoute(api: Api): void {
   api.post(
     '/v1/rebalance',
     {
@@ -26,13 +24,14 @@ export function rebalanceRoute(api: Api, context: RouteContext): void {
       config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
     },
     async (request) => {
+      const { backend } = request;
       const plan = await backend.planRebalance(request.body);
       if (!plan.ok) throw refusalError(plan.error);
       if (request.query.dryRun) return plan.value;
       const migrate = async (move: RebalanceMove) => {
         const { instance, kind, to } = move;
         const migration = { type: 'migrateInstance', instance, [kind]: to } as const;
-        const outcome = await backend.submit(migration, undefined, senderOf(context, request));
+        const outcome = await backend.submit(migration);
         if (outcome.ok) return [move];
         // The instance or its target was removed while the plan was made.
         if (outcome.error.code === 'not_found') return [];

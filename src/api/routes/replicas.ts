@@ -12,19 +12,19 @@ import {
   sealedSchema,
 } from '../../core/model/join.ts';
 import { groupViewSchema } from '../../core/model/replicas.ts';
-import { type Api, type ReplicaGroup, type RouteContext, submit } from '../context.ts';
+import { type Api, type ReplicaGroup, submit } from '../context.ts';
 import { authenticatedPeer, JOIN_ERRORS } from '../membership.ts';
 import { nameParamsSchema, outcomeSchema, replicaRoleBodySchema } from '../schemas.ts';
 
 const tags = ['replicas'];
 
-export function replicaRoutes(api: Api, context: RouteContext, group: ReplicaGroup): void {
-  userRoutes(api, context, group);
+export function replicaRoutes(api: Api, group: ReplicaGroup): void {
+  userRoutes(api, group);
   joinRoute(api, group);
   memberRoutes(api, group);
 }
 
-function userRoutes(api: Api, context: RouteContext, group: ReplicaGroup): void {
+function userRoutes(api: Api, group: ReplicaGroup): void {
   api.get(
     '/v1/replicas',
     {
@@ -55,7 +55,7 @@ function userRoutes(api: Api, context: RouteContext, group: ReplicaGroup): void 
       config: { permission: 'system.write', errors: ['not_found', 'conflict', 'limit_reached'] },
     },
     (request) =>
-      submit(context, request, {
+      submit(request, {
         type: 'setReplicaRole',
         name: request.params.name,
         role: request.body.role,

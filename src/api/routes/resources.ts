@@ -5,18 +5,18 @@ import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
 import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { type Api, type RouteContext, submit } from '../context.ts';
+import { type Api, submit } from '../context.ts';
 import { invalid } from '../errors.ts';
 import { list, nameParamsSchema, outcomeSchema, readParamsSchema } from '../schemas.ts';
 
-export function resourceRoutes(api: Api, context: RouteContext): void {
+export function resourceRoutes(api: Api): void {
   for (const kind of KINDS) {
-    readRoutes(kind, api, context);
-    writeRoutes(kind, api, context);
+    readRoutes(kind, api);
+    writeRoutes(kind, api);
   }
 }
 
-function readRoutes(kind: ResourceKind, api: Api, { backend }: RouteContext): void {
+function readRoutes(kind: ResourceKind, api: Api): void {
   const { singular, plural, viewSchema } = kind;
   const tags = [plural];
 
@@ -31,7 +31,7 @@ function readRoutes(kind: ResourceKind, api: Api, { backend }: RouteContext): vo
       },
       config: { permission: kind.permissions.read },
     },
-    () => ({ items: [...backend.resources(kind)] }),
+    ({ backend }) => ({ items: [...backend.resources(kind)] }),
   );
 
   api.get(
@@ -47,14 +47,14 @@ function readRoutes(kind: ResourceKind, api: Api, { backend }: RouteContext): vo
       config: { permission: kind.permissions.read, errors: ['not_found'] },
     },
     (request) => {
-      const view = backend.resource(kind, request.params.name);
+      const view = request.backend.resource(kind, request.params.name);
       if (view === null) throw new CodedError('not_found', `${singular} ${request.params.name}`);
       return view;
     },
   );
 }
 
-function writeRoutes(kind: ResourceKind, api: Api, context: RouteContext): void {
+function writeRoutes(kind: ResourceKind, api: Api): void {
   const { singular, plural } = kind;
   const tags = [plural];
 
@@ -87,8 +87,8 @@ function writeRoutes(kind: ResourceKind, api: Api, context: RouteContext): void 
           'metadata.name',
           `is ${metadata.name}, but the path says ${request.params.name}`,
         );
-      const declaration = context.backend.seal(kind, { ...metadata, spec });
-      return submit(context, request, kind.applyRequest(declaration));
+      const declaration = request.backend.seal(kind, { ...metadata, spec });
+      return submit(request, kind.applyRequest(declaration));
     },
   );
 
@@ -104,6 +104,6 @@ function writeRoutes(kind: ResourceKind, api: Api, context: RouteContext): void 
       },
       config: { permission: kind.permissions.write, errors: ['not_found', 'conflict'] },
     },
-    (request) => submit(context, request, kind.deleteRequest(request.params.name)),
+    (request) => submit(request, kind.deleteRequest(request.params.name)),
   );
 }

@@ -24,10 +24,10 @@ const PAGE = 1_000;
 
 export function runRoutes(api: Api, context: RouteContext): void {
   readRoutes(api, context);
-  writeRoutes(api, context);
+  writeRoutes(api);
 }
 
-function readRoutes(api: Api, { backend, clock }: RouteContext): void {
+function readRoutes(api: Api, { clock }: RouteContext): void {
   api.get(
     '/v1/runs',
     {
@@ -41,7 +41,9 @@ function readRoutes(api: Api, { backend, clock }: RouteContext): void {
       },
       config: { permission: 'tasks.read' },
     },
-    ({ query }) => ({ items: [...backend.runs({ ...query, limit: query.limit ?? PAGE })] }),
+    ({ backend, query }) => ({
+      items: [...backend.runs({ ...query, limit: query.limit ?? PAGE })],
+    }),
   );
 
   api.get(
@@ -58,7 +60,7 @@ function readRoutes(api: Api, { backend, clock }: RouteContext): void {
       },
       config: { permission: 'tasks.read', errors: ['not_found'] },
     },
-    async ({ params: { name }, query: { waitMs } }, reply) => {
+    async ({ backend, params: { name }, query: { waitMs } }, reply) => {
       if (waitMs !== undefined) {
         const { settle, signal } = callSignal(reply, clock, waitMs);
         await backend.runEnds(name, signal);
@@ -71,7 +73,7 @@ function readRoutes(api: Api, { backend, clock }: RouteContext): void {
   );
 }
 
-function writeRoutes(api: Api, context: RouteContext): void {
+function writeRoutes(api: Api): void {
   api.post(
     '/v1/runs',
     {
@@ -86,7 +88,7 @@ function writeRoutes(api: Api, context: RouteContext): void {
       },
       config: { permission: 'tasks.write', errors: ['not_found', 'conflict', 'limit_reached'] },
     },
-    (request): Promise<RequestOutcome> => submit(context, request, submissionOf(request.body.runs)),
+    (request): Promise<RequestOutcome> => submit(request, submissionOf(request.body.runs)),
   );
 
   api.post(
@@ -102,7 +104,7 @@ function writeRoutes(api: Api, context: RouteContext): void {
       config: { permission: 'tasks.write', errors: ['not_found'] },
     },
     (request): Promise<RequestOutcome> =>
-      submit(context, request, { type: 'cancelRun', id: request.params.name }),
+      submit(request, { type: 'cancelRun', id: request.params.name }),
   );
 }
 

@@ -2,7 +2,7 @@
 import { CodedError } from '../../core/model/errors.ts';
 import type { RequestOutcome } from '../../core/model/requests.ts';
 import { serviceUsersViewSchema } from '../../core/model/self-organising.ts';
-import { type Api, type RouteContext, submit } from '../context.ts';
+import { type Api, submit } from '../context.ts';
 import {
   nameParamsSchema,
   outcomeSchema,
@@ -12,7 +12,7 @@ import {
   versionListSchema,
 } from '../schemas.ts';
 
-export function serviceRoutes(api: Api, context: RouteContext): void {
+export function serviceRoutes(api: Api): void {
   api.post(
     '/v1/services/:name/scale',
     {
@@ -27,18 +27,18 @@ export function serviceRoutes(api: Api, context: RouteContext): void {
       config: { permission: 'services.write', errors: ['not_found', 'conflict', 'limit_reached'] },
     },
     (request): Promise<RequestOutcome> =>
-      submit(context, request, {
+      submit(request, {
         type: 'scaleService',
         name: request.params.name,
         replicas: request.body.replicas,
       }),
   );
 
-  versionRoutes(api, context);
-  userRoute(api, context);
+  versionRoutes(api);
+  userRoute(api);
 }
 
-function versionRoutes(api: Api, context: RouteContext): void {
+function versionRoutes(api: Api): void {
   api.get(
     '/v1/services/:name/versions',
     {
@@ -52,7 +52,7 @@ function versionRoutes(api: Api, context: RouteContext): void {
       config: { permission: 'services.read', errors: ['not_found'] },
     },
     (request) => {
-      const versions = context.backend.versions(request.params.name);
+      const versions = request.backend.versions(request.params.name);
       if (versions === null) throw new CodedError('not_found', `service ${request.params.name}`);
       return { items: [...versions] };
     },
@@ -72,7 +72,7 @@ function versionRoutes(api: Api, context: RouteContext): void {
       config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
     },
     (request): Promise<RequestOutcome> =>
-      submit(context, request, {
+      submit(request, {
         type: 'rollbackService',
         name: request.params.name,
         to: request.body.to,
@@ -96,12 +96,11 @@ function versionRoutes(api: Api, context: RouteContext): void {
         },
         config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
       },
-      (request): Promise<RequestOutcome> =>
-        submit(context, request, { type, name: request.params.name }),
+      (request): Promise<RequestOutcome> => submit(request, { type, name: request.params.name }),
     );
 }
 
-function userRoute(api: Api, context: RouteContext): void {
+function userRoute(api: Api): void {
   api.get(
     '/v1/services/:name/users',
     {
@@ -116,7 +115,7 @@ function userRoute(api: Api, context: RouteContext): void {
     },
     (request) => {
       const { name } = request.params;
-      const users = context.backend.usersOf(name);
+      const users = request.backend.usersOf(name);
       if (users === null) throw new CodedError('not_found', `self-organising service ${name}`);
       return users;
     },

@@ -1,16 +1,12 @@
 /** The orchestrator itself. */
-import type { FastifyReply } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { statusViewSchema } from '../../core/model/views.ts';
-import type { Api, RouteContext } from '../context.ts';
+import type { Api } from '../context.ts';
 import { healthSchema } from '../schemas.ts';
 
 const tags = ['system'];
 
-export function systemRoutes(
-  api: Api,
-  context: RouteContext,
-  openApiDocument: () => unknown,
-): void {
+export function systemRoutes(api: Api, openApiDocument: () => unknown): void {
   api.get(
     '/v1/health',
     {
@@ -36,12 +32,12 @@ export function systemRoutes(
       },
       config: { permission: 'any' },
     },
-    () => context.backend.status(),
+    ({ backend }) => backend.status(),
   );
 
   const summary = 'Returns metrics in the text format of Prometheus';
-  const sendMetrics = async (_request: unknown, reply: FastifyReply) =>
-    reply.type('text/plain; version=0.0.4; charset=utf-8').send(await context.backend.metrics());
+  const sendMetrics = async ({ backend }: FastifyRequest, reply: FastifyReply) =>
+    reply.type('text/plain; version=0.0.4; charset=utf-8').send(await backend.metrics());
   const schema = { operationId: 'metrics', summary, tags, produces: ['text/plain'] };
   const config = { permission: 'system.read' } as const;
   api.get('/metrics', { schema, config }, sendMetrics);

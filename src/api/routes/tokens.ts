@@ -7,7 +7,6 @@ import { isAllowed, ownUserOf, type Principal } from '../../core/access/principa
 import { formatDuration } from '../../core/base/duration.ts';
 import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { TokenView } from '../../core/model/views.ts';
 import { type Api, type RouteContext, submit } from '../context.ts';
 import { invalid } from '../errors.ts';
 import {
@@ -38,9 +37,7 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
       },
       config: { permission: 'any' },
     },
-    ({ principal }) => ({
-      items: context.backend.tokens().filter((token) => maySee(principal, token)),
-    }),
+    ({ backend }) => ({ items: backend.tokens() }),
   );
 
   api.post(
@@ -61,7 +58,7 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
       const { id, secretHash, text } = await context.mintToken();
       const terms = termsOf(request.principal, request.body, context.clock.nowMs());
       const write = { type: 'createToken', id, secretHash, ...terms } as const;
-      const outcome = await submit(context, request, write);
+      const outcome = await submit(request, write);
       // The first answer was lost. The token exists, but its secret is lost.
       if (outcome.name !== id)
         throw new CodedError(
@@ -84,14 +81,8 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
       },
       config: { permission: 'any', errors: ['not_found', 'last_administrator'] },
     },
-    (request) => submit(context, request, { type: 'revokeToken', id: request.params.id }),
+    (request) => submit(request, { type: 'revokeToken', id: request.params.id }),
   );
-}
-
-function maySee(principal: Principal, { user }: TokenView): boolean {
-  if (isAllowed(principal, 'users.read')) return true;
-  if (user === undefined) return isAllowed(principal, 'system.read');
-  return user === principal.name && principal.identity?.groups === undefined;
 }
 
 /** Throws `invalid_request` or `forbidden`. */

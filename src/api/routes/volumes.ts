@@ -1,13 +1,11 @@
 /** Volumes: folders that nodes keep for services. */
 
-import type { Api, RouteContext } from '../context.ts';
+import type { Api } from '../context.ts';
 import { outcomeSchema, volumeListSchema, volumeParamsSchema } from '../schemas.ts';
-import { senderOf } from '../sender.ts';
 
 const tags = ['volumes'];
 
-export function volumeRoutes(api: Api, context: RouteContext): void {
-  const { backend } = context;
+export function volumeRoutes(api: Api): void {
   api.get(
     '/v1/volumes',
     {
@@ -19,7 +17,7 @@ export function volumeRoutes(api: Api, context: RouteContext): void {
       },
       config: { permission: 'services.read' },
     },
-    () => ({ items: [...backend.volumes()] }),
+    ({ backend }) => ({ items: [...backend.volumes()] }),
   );
 
   api.delete(
@@ -36,7 +34,7 @@ export function volumeRoutes(api: Api, context: RouteContext): void {
     },
     (request) => {
       const [owner = '', volume = ''] = request.params.name.split('/');
-      return backend.deleteVolume(owner, volume, senderOf(context, request));
+      return request.backend.deleteVolume(owner, volume);
     },
   );
 }

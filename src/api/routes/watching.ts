@@ -1,6 +1,8 @@
 /** Events and changes of all other things, as lists and streams. */
+
 import { KINDS } from '../../core/kinds/registry.ts';
 import type { EventView, ViewChange } from '../../core/model/views.ts';
+import type { UserBackend } from '../access/user-backend.ts';
 import type { Api, RouteContext } from '../context.ts';
 import { EventStream, type OutgoingEvent } from '../event-stream.ts';
 import { eventListSchema, eventsQuerySchema, WATCH_KINDS, watchQuerySchema } from '../schemas.ts';
@@ -8,7 +10,7 @@ import { eventListSchema, eventsQuerySchema, WATCH_KINDS, watchQuerySchema } fro
 const tags = ['watching'];
 
 export function watchRoutes(api: Api, context: RouteContext): void {
-  const { backend, streams } = context;
+  const { streams } = context;
 
   api.get(
     '/v1/events',
@@ -25,6 +27,7 @@ export function watchRoutes(api: Api, context: RouteContext): void {
       config: { permission: 'any' },
     },
     (request, reply) => {
+      const { backend } = request;
       const after = request.query.after ?? 0;
       if (!request.headers.accept?.includes('text/event-stream')) {
         void reply.send({ items: [...backend.events(after)] });
@@ -34,7 +37,7 @@ export function watchRoutes(api: Api, context: RouteContext): void {
       const signal = streams.enter(reply);
       const stored = backend.events(Number.isSafeInteger(resumed) ? resumed : after);
       const stream = new EventStream(reply, signal, map(stored, eventMessage), context);
-      follow(context, signal, (change) => {
+      follow(backend, signal, (change) => {
         if (change.kind === 'event') stream.put(change.name, eventMessage(change.view));
       });
       stream.open();
@@ -57,10 +60,11 @@ export function watchRoutes(api: Api, context: RouteContext): void {
       config: { permission: 'any' },
     },
     (request, reply) => {
+      const { backend } = request;
       const kinds = request.query.kind ?? new Set(WATCH_KINDS.filter((kind) => kind !== 'event'));
       const signal = streams.enter(reply);
-      const stream = new EventStream(reply, signal, presentState(context, kinds), context);
-      follow(context, signal, (change) => {
+      const stream = new EventStream(reply, signal, presentState(backend, kinds), context);
+      follow(backend, signal, (change) => {
         const kind = kindOf(change);
         if (kinds.has(kind)) stream.put(`${kind}/${change.name}`, changeMessage(change));
       });
@@ -70,17 +74,16 @@ export function watchRoutes(api: Api, context: RouteContext): void {
 }
 
 function follow(
-  context: RouteContext,
+  backend: UserBackend,
   signal: AbortSignal,
   listener: (change: ViewChange) => void,
 ): void {
-  const unsubscribe = context.backend.subscribe(listener);
+  const unsubscribe = backend.subscribe(listener);
   signal.addEventListener('abort', unsubscribe, { once: true });
 }
 
 /** Reads all lists at once, before anything changes. Creates the messages as they are sent. */
-function presentState(context: RouteContext, kinds: ReadonlySet<string>): Iterable<OutgoingEvent> {
-  const { backend } = context;
+function presentState(backend: UserBackend, kinds: ReadonlySet<string>): Iterable<OutgoingEvent> {
   const resources = KINDS.filter(({ singular }) => kinds.has(singular)).map((kind) => ({
     kind: kind.singular,
     views: backend.resources(kind),

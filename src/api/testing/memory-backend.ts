@@ -67,6 +67,8 @@ export class MemoryBackend implements Backend {
     [ADMIN, principalOfRole('token admin', 'admin')],
     [VIEWER, principalOfRole('token viewer', 'viewer')],
   ]);
+  /** Those of a release without users. */
+  readonly oldClusters = new Set<string>();
   /** By cluster: opens a connection to its API. */
   readonly dialling = new Map<string, () => Promise<Duplex>>();
   /** By instance: its output. */
@@ -410,6 +412,7 @@ export class MemoryBackend implements Backend {
 
   principalOf = ({ name }: Identity): Principal => ({ name, grants: [] });
   refuseEscalation = () => null;
+  knowsUsers = (child: string) => !this.oldClusters.has(child);
   metrics = async () => 'tendril_services 0\n';
 
   #tell(change: ViewChange): void {

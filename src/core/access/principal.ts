@@ -72,3 +72,22 @@ export function isAllowed({ grants }: Principal, permission: Permission, scope?:
     return scope !== undefined && scope.level <= level && namespaces.includes(scope.namespace);
   });
 }
+
+/** Whether it is allowed in at least one namespace. */
+export function isAllowedSomewhere(principal: Principal, permission: Permission): boolean {
+  return principal.grants.some(({ level, namespaces }) =>
+    isAllowed(principal, permission, { namespace: namespaces?.[0] ?? '', level }),
+  );
+}
+
+/** Whether `now` may do all that `before` might. */
+export function hasAllRightsOf(now: Principal, before: Principal): boolean {
+  const isKept = ({ level, namespaces, permissions }: Grant) =>
+    (namespaces?.map((namespace) => ({ namespace, level })) ?? [undefined]).every((scope) =>
+      permissions.every(
+        (permission) => isAllowed(now, permission, scope) || !isAllowed(before, permission, scope),
+      ),
+    );
+  const { clusters = [], grants } = before;
+  return grants.every(isKept) && clusters.every((name) => now.clusters?.includes(name));
+}

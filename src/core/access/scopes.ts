@@ -58,8 +58,22 @@ const SCOPE_OF_SUBJECT: ReadonlyMap<string, (name: string) => Scope> = new Map([
   ),
 ]);
 
-/** Null: the event is about the system, such as a node. */
+/** Null: the event belongs to no namespace. */
 export function scopeOfEvent({ subject }: { readonly subject: string }): Scope | null {
   const [kind = '', ...name] = subject.split('/');
   return SCOPE_OF_SUBJECT.get(kind)?.(name.join('/')) ?? null;
+}
+
+const SYSTEM_SUBJECT =
+  /^(?:alert|child|cleanuppolicy|cluster|node|orchestrator|policy-module|replica)(?:\/|$)/;
+
+/** Whether it belongs to the system's log, which providers read (constellations 4.9). */
+export function isSystemEvent({ subject }: { readonly subject: string }): boolean {
+  return SYSTEM_SUBJECT.test(subject);
+}
+
+/** `target`: an instance or a service, as a user writes it for `exec`. */
+export function namespaceOfTarget(target: string): string {
+  const name = target.replace(/^(?:instance|service)\//, '').replace(OF_PARENT, '');
+  return name.includes('_') ? namespaceOfId(name) : namespaceOf(name.replace(/(?:\.\d+)+$/, ''));
 }

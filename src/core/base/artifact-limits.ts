@@ -39,6 +39,10 @@ export const artifactLimits = {
   diskReserveBytes: 256 * 1024 * 1024,
   /** Files that a machine fetches at the same time. Protects its memory and its link. */
   blobFetches: 4,
+  /** Files for which an orchestrator remembers that a user has sent them. Protects its memory. */
+  knownBlobs: 50_000,
+  /** Unfinished uploads of users whose roles are limited to namespaces. Protects the same. */
+  blobUploads: 1_000,
   /**
    * What all readers of stored files get in one piece each, together. Protects the memory of an
    * orchestrator when all of its children fetch a file at once.

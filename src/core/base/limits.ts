@@ -372,6 +372,8 @@ export const limits = {
   openStreams: 256,
   /** Open watch and log streams of one token. Protects those of other tokens. */
   openStreamsPerToken: 64,
+  /** Time between the checks of a stream's user. Protects data from a user who has lost a role. */
+  streamRightsMs: 5_000,
   /**
    * Changes that wait for a client which reads a watch too slowly. Protects the memory of the API,
    * which closes the stream. Only the last change of each resource waits.

@@ -40,6 +40,8 @@ export interface RunSelection {
   readonly after?: string | undefined;
   /** Only the runs of this task. */
   readonly task?: string | undefined;
+  /** Only the runs with such an id. */
+  readonly isIncluded?: (id: string) => boolean;
   /** The newest come first. Otherwise the order is alphabetical. */
   readonly newest?: boolean | undefined;
 }

@@ -1,4 +1,6 @@
 /** Chooses the instance for a debug session (ADR 0033). */
+import type { Scope } from '../access/principal.ts';
+import { scopeOfInstance, scopeOfName } from '../access/scopes.ts';
 import { CodedError } from '../model/errors.ts';
 import { hasFeature } from '../model/features.ts';
 import type { InstanceRecord } from './records.ts';
@@ -12,17 +14,23 @@ export interface DebugTarget {
 
 /**
  * `written`: an instance, or else a service. `instance/NAME` and `service/NAME` mean only that
- * kind. Throws a `CodedError`.
+ * kind. What is not reachable for the user does not exist. Throws a `CodedError`.
  */
-export function targetOfUser(context: ViewContext, written: string): DebugTarget {
+export function targetOfUser(
+  context: ViewContext,
+  written: string,
+  isReachable: (scope: Scope) => boolean = () => true,
+): DebugTarget {
   const { instances, services } = context.state;
   const [, kind, name = written] = /^(instance|service)\/(.*)$/.exec(written) ?? [];
   const instance = kind === 'service' ? undefined : instances.get(name);
-  if (instance) return choose(context, [instance], `instance ${name}`);
+  if (instance && isReachable(scopeOfInstance(name)))
+    return choose(context, [instance], `instance ${name}`);
   // In a cluster, each instance of the parent's service is a service with another key.
-  const named = services.has(name)
+  const keys = services.has(name)
     ? [name]
     : [...services.values()].flatMap(({ key, service }) => (service === name ? key : []));
+  const named = keys.filter((key) => isReachable(scopeOfName(key)));
   if (kind === 'instance' || named.length === 0)
     throw new CodedError('not_found', `${kind ?? guessKind(name)} ${name}`);
   const candidates = named.flatMap((key) => context.state.instancesOf(key));

@@ -18,11 +18,14 @@ import type { OrchestratorState } from './state.ts';
 
 type Rights = Pick<Grant, 'permissions' | 'namespaces'>;
 
-/** What the sender needs to create or revoke such a token. A replica gets the whole state. */
+/**
+ * What the sender needs to create or revoke such a token. A cluster can read all objects, and a
+ * replica gets the whole state.
+ */
 const PERMISSIONS_FOR_TOKEN: Readonly<Record<TokenRole, readonly Permission[]>> = {
   worker: ['nodes.write'],
   free: ['nodes.write'],
-  cluster: ['nodes.write'],
+  cluster: ['nodes.write', 'objects.read'],
   voter: PERMISSIONS,
   learner: PERMISSIONS,
   admin: PERMISSIONS,

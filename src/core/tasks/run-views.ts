@@ -29,6 +29,7 @@ export function runViews(queue: TaskQueue, selection: RunSelection): RunView[] {
   const { after = '', limit, newest, task } = selection;
   return [...queue.runs.values()]
     .filter(({ id, name }) => id > after && (task === undefined || name === task))
+    .filter(({ id }) => selection.isIncluded?.(id) ?? true)
     .sort(newest ? (a, b) => b.number - a.number : (a, b) => (a.id < b.id ? -1 : 1))
     .slice(0, limit)
     .map(runView);

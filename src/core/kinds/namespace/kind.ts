@@ -19,7 +19,7 @@ export const namespaceKind: ResourceKind<NamespaceSpec, NamespaceView> = {
   singular: 'namespace',
   plural: 'namespaces',
   short: ['ns'],
-  permissions: { read: 'nodes.read', write: 'namespaces.write' },
+  permissions: { read: 'services.read', write: 'namespaces.write' },
   summary: 'the resources of one team, with names of their own',
   schema: namespaceSchema,
   viewSchema: namespaceViewSchema,

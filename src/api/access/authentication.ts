@@ -2,28 +2,33 @@
  * Who sends a request, and whether its route accepts the sender (ADR 0041). Each route names one of
  * these in its `config`. Otherwise the API does not start.
  *
- *   permission: 'logs.read'  a user with this permission
+ *   permission: 'logs.read'  a user with this permission in at least one namespace
  *   permission: 'any'        any user; the permission depends on the request
  *   access: 'certificate'    a member; the route checks its certificate
  *   access: 'stranger'       no authentication
  *
  * Unknown routes count as `any`, so that a stranger cannot find out which routes exist.
+ * `UserBackend` then checks the namespace of each thing that the route reads or changes.
  */
-import type { IncomingHttpHeaders } from 'node:http';
 import type { FastifyContextConfig, RouteOptions } from 'fastify';
-import { BUILT_IN_ROLES, type Permission } from '../core/access/permissions.ts';
-import { isAllowed, type Principal, principalOfRole } from '../core/access/principal.ts';
-import { assert } from '../core/base/assert.ts';
-import { CodedError, ERRORS } from '../core/model/errors.ts';
-import type { UserRole } from '../core/model/token.ts';
-import type { Backend } from './backend.ts';
-import { refusalError } from './errors.ts';
+import { isAllowedSomewhere, type Principal } from '../../core/access/principal.ts';
+import { assert } from '../../core/base/assert.ts';
+import { CodedError, ERRORS } from '../../core/model/errors.ts';
+import type { Backend } from '../backend.ts';
+import { refusalError } from '../errors.ts';
+import { checkPermission } from './needs.ts';
 
-/** In a request of the parent: the role of its user. */
-export const ROLE_HEADER = 'tendril-role';
-/** In a request of the parent: the name of its user. */
-export const ACTOR_HEADER = 'tendril-actor';
-const ACTOR_PATTERN = /^[ -~]{1,200}$/;
+/** What routes do for children and replicas. They check the certificate before. */
+export const MEMBER: Principal = {
+  name: '',
+  grants: [
+    {
+      permissions: ['services.read', 'services.write', 'objects.read', 'objects.write'],
+      namespaces: null,
+      level: 0,
+    },
+  ],
+};
 
 export function assertAccessIsNamed({ config, method, url }: RouteOptions): void {
   assert(
@@ -56,26 +61,11 @@ export function authenticateUser(
   return authenticated.value;
 }
 
-/** The sender of a request that arrives over a connection with the parent. */
-export function principalFromParent(headers: IncomingHttpHeaders): Principal {
-  const { [ACTOR_HEADER]: actor, [ROLE_HEADER]: role = 'admin' } = headers;
-  const isNamed = typeof actor === 'string' && ACTOR_PATTERN.test(actor);
-  const name = isNamed ? `${actor} of the parent` : 'the parent';
-  return principalOfRole(name, role === 'admin' ? 'admin' : 'viewer');
-}
-
 /** Throws `forbidden`. */
-export function checkPermission(principal: Principal, permission: Permission): void {
-  if (!isAllowed(principal, permission))
-    throw new CodedError('forbidden', `${principal.name} lacks the permission ${permission}`);
-}
-
-/** The role with which a request goes to a cluster. Throws `forbidden`. */
-export function roleOf(principal: Principal, isChange: boolean): UserRole {
-  if (BUILT_IN_ROLES.admin.every((permission) => isAllowed(principal, permission))) return 'admin';
-  for (const permission of BUILT_IN_ROLES[isChange ? 'admin' : 'viewer'])
-    checkPermission(principal, permission);
-  return 'viewer';
+export function checkRoute(principal: Principal, config: FastifyContextConfig): void {
+  const { permission = 'any', reachesClusters } = config;
+  if (permission === 'any' || isAllowedSomewhere(principal, permission)) return;
+  if (!reachesClusters || !principal.clusters?.length) checkPermission(principal, permission);
 }
 
 /** The token in an Authorization header. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { refused } from '../core/base/result.ts';
-import { authenticateUser } from './access.ts';
+import { refused } from '../../core/base/result.ts';
+import { authenticateUser } from './authentication.ts';
 
 test('a malformed token is the same as no token', () => {
   const malformed = { code: 'token_malformed', what: '', details: [] } as const;

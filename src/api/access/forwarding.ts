@@ -1,0 +1,74 @@
+/**
+ * How a request names its user on the way to a cluster. The cluster believes these headers only on
+ * a connection that it has opened to its parent.
+ *
+ *  AC10. A cluster computes the grants of a forwarded user from its own copy of the bindings.
+ *  AC11. A cluster of an older release gets only requests of admins and viewers of everything.
+ */
+import type { IncomingHttpHeaders } from 'node:http';
+import * as z from 'zod/mini';
+import { BUILT_IN_ROLES } from '../../core/access/permissions.ts';
+import { isAllowed, type Principal, principalOfRole } from '../../core/access/principal.ts';
+import { parseJson } from '../../core/base/parse-json.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { Backend } from '../backend.ts';
+
+/** The identity of the user as JSON, URL-encoded. It counts more than the other two headers. */
+const USER_HEADER = 'tendril-user';
+/** `admin` or `viewer`. Without it, the parent asks for itself. */
+const ROLE_HEADER = 'tendril-role';
+/** The name of the sender. */
+const ACTOR_HEADER = 'tendril-actor';
+const ACTOR_PATTERN = /^[ -~]{1,200}$/;
+
+const identitySchema = z.object({
+  name: z.string(),
+  level: z.int().check(z.minimum(0)),
+  groups: z.optional(z.array(z.string())),
+});
+
+/** Throws `forbidden` (AC11). `knowsUsers`: the cluster has the feature `access`. */
+export function forwardingHeaders(
+  principal: Principal,
+  cluster: string,
+  knowsUsers: boolean,
+): Record<string, string> {
+  const { identity, name } = principal;
+  const actor = ACTOR_PATTERN.test(name) ? { [ACTOR_HEADER]: name } : {};
+  if (identity && knowsUsers) {
+    const user = encodeURIComponent(JSON.stringify(identity));
+    return { ...actor, [USER_HEADER]: user, [ROLE_HEADER]: 'viewer' };
+  }
+  const role = (['admin', 'viewer'] as const).find((wanted) =>
+    BUILT_IN_ROLES[wanted].every((permission) => isAllowed(principal, permission)),
+  );
+  if (role) return { ...actor, [ROLE_HEADER]: role };
+  throw new CodedError(
+    'forbidden',
+    `cluster ${cluster} runs a release without users, and accepts only admins and viewers of everything; upgrade it`,
+  );
+}
+
+/** The sender of a request that arrives over a connection with the parent. Throws `forbidden`. */
+export function principalFromParent(
+  backend: Pick<Backend, 'principalOf'>,
+  headers: IncomingHttpHeaders,
+): Principal {
+  const { [ACTOR_HEADER]: actor, [ROLE_HEADER]: role = 'admin', [USER_HEADER]: user } = headers;
+  if (user !== undefined) {
+    const identity = parseIdentity(String(user));
+    if (!identity) throw new CodedError('forbidden', 'the parent names its user in an unknown way');
+    return backend.principalOf({ ...identity, level: identity.level + 1 }); // AC10
+  }
+  const isNamed = typeof actor === 'string' && ACTOR_PATTERN.test(actor);
+  const name = isNamed ? `${actor} of the parent` : 'the parent';
+  return principalOfRole(name, role === 'admin' ? 'admin' : 'viewer');
+}
+
+function parseIdentity(header: string): z.output<typeof identitySchema> | undefined {
+  try {
+    return identitySchema.safeParse(parseJson(decodeURIComponent(header))).data;
+  } catch {
+    return undefined; // not URL-encoded
+  }
+}

@@ -1,0 +1,94 @@
+/** Which events and changes a user sees. */
+import { isAllowed, type Principal } from '../../core/access/principal.ts';
+import {
+  isSystemEvent,
+  scopeOfEvent,
+  scopeOfInstance,
+  scopeOfName,
+} from '../../core/access/scopes.ts';
+import { unreachable } from '../../core/base/assert.ts';
+import type { ResourceKind } from '../../core/kinds/kind.ts';
+import { KINDS } from '../../core/kinds/registry.ts';
+import type {
+  ChildView,
+  EventView,
+  ResourceView,
+  TokenView,
+  ViewChange,
+} from '../../core/model/views.ts';
+import { scopeOfResource } from './needs.ts';
+
+const KIND_BY_SINGULAR = new Map(KINDS.map((kind) => [kind.singular, kind]));
+
+/** Null: the user does not see it. */
+export function visibleChange(principal: Principal, change: ViewChange): ViewChange | null {
+  switch (change.kind) {
+    case 'service':
+      return seesService(principal, change.name) ? change : null;
+    case 'instance':
+      return seesInstance(principal, change.name) ? change : null;
+    case 'event':
+      return seesEvent(principal, change.view) ? change : null;
+    case 'child':
+      if (!seesChild(principal, change.name)) return null;
+      return { ...change, view: change.view && visibleChild(principal, change.view) };
+    case 'resource': {
+      const kind = KIND_BY_SINGULAR.get(change.resource);
+      if (!kind || !seesResource(principal, kind, change.name)) return null;
+      return { ...change, view: change.view && visibleResource(principal, change.view) };
+    }
+    default:
+      return unreachable(change);
+  }
+}
+
+export function seesService(principal: Principal, name: string): boolean {
+  return isAllowed(principal, 'services.read', scopeOfName(name));
+}
+
+export function seesInstance(principal: Principal, id: string): boolean {
+  return isAllowed(principal, 'services.read', scopeOfInstance(id));
+}
+
+export function seesResource(principal: Principal, kind: ResourceKind, name: string): boolean {
+  return isAllowed(principal, kind.permissions.read, scopeOfResource(kind, name));
+}
+
+export function seesChild(principal: Principal, name: string): boolean {
+  return isAllowed(principal, 'nodes.read') || principal.clusters?.includes(name) === true;
+}
+
+/** AC13. An event with an unknown subject is only for users who may read the audit trail. */
+export function seesEvent(principal: Principal, event: EventView): boolean {
+  if (isSystemEvent(event)) return isAllowed(principal, 'system.read');
+  const scope = scopeOfEvent(event) ?? undefined;
+  const kind = KIND_BY_SINGULAR.get(event.subject.split('/', 1)[0] ?? '');
+  const permission = kind?.permissions.read ?? (scope ? 'services.read' : 'audit.read');
+  return isAllowed(principal, permission, scope);
+}
+
+/** Services of other namespaces can use a shared artifact. */
+export function visibleResource(principal: Principal, view: ResourceView): ResourceView {
+  if (!('usedBy' in view) || !Array.isArray(view.usedBy)) return view;
+  const visible = { ...view, usedBy: view.usedBy.filter((name) => seesService(principal, name)) };
+  return visible;
+}
+
+/** A device names the instance that has it. */
+export function visibleChild(principal: Principal, view: ChildView): ChildView {
+  const { summary } = view;
+  if (!summary?.devices) return view;
+  const devices = summary.devices.map((device) =>
+    device.user === undefined || seesInstance(principal, device.user)
+      ? device
+      : { ...device, user: '(hidden)' },
+  );
+  return { ...view, summary: { ...summary, devices } };
+}
+
+/** Users see their own tokens, and providers those for machines. */
+export function seesToken(principal: Principal, { user }: TokenView): boolean {
+  if (isAllowed(principal, 'users.read')) return true;
+  if (user === undefined) return isAllowed(principal, 'system.read');
+  return user === principal.name && principal.identity?.groups === undefined;
+}
