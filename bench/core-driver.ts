@@ -3,13 +3,16 @@
  * connected and send a heartbeat every second.
  */
 import { performance } from 'node:perf_hooks';
+import { systemClock } from '../src/adapters/system-clock/clock.ts';
 import { InputQueue } from '../src/async/input-queue.ts';
 import { assert } from '../src/core/base/assert.ts';
 import { limits } from '../src/core/base/limits.ts';
 import { Prng } from '../src/core/base/prng.ts';
+import { textHash } from '../src/core/base/text-hash.ts';
+import type { Summary } from '../src/core/model/summary.ts';
 import { summaryOfNode } from '../src/core/capacity/summaries.ts';
 import { withFeatures } from '../src/core/model/features.ts';
-import type { DesiredMessage } from '../src/core/model/messages.ts';
+import type { DesiredMessage, Hello } from '../src/core/model/messages.ts';
 import type { ClientRequest } from '../src/core/model/requests.ts';
 import type { PlacementPolicyName } from '../src/core/model/service.ts';
 import type { TaskReport } from '../src/core/model/task-messages.ts';
@@ -20,7 +23,8 @@ import type {
 } from '../src/core/orchestrator/contract.ts';
 import { Orchestrator } from '../src/core/orchestrator/orchestrator.ts';
 import { sha256 } from '../src/drivers/sha256.ts';
-import type { Log, LogEntry } from '../src/ports/log.ts';
+import { SnapshotPacer } from '../src/drivers/snapshot-pacer.ts';
+import type { Log } from '../src/ports/log.ts';
 
 const TICK_MS = 500;
 const MIB = 2 ** 20;
@@ -34,6 +38,55 @@ export function orchestratorInit(policy: PlacementPolicyName): OrchestratorInit 
     policy,
     entriesPerSnapshot: limits.logEntriesPerSnapshot,
     hash: sha256,
+  };
+}
+
+/** A token, and a node of each name. */
+export function registrationsOf(names: readonly string[]): readonly ClientRequest[] {
+  const secretHash = 'h';
+  return [
+    { type: 'createToken', id: 't', secretHash, role: 'worker', expiresAtMs: null, uses: null },
+    ...names.map((name): ClientRequest => {
+      const publicKeyFingerprint = name;
+      return {
+        type: 'registerChild',
+        name,
+        kind: 'node',
+        publicKeyFingerprint,
+        tokenId: 't',
+        secretHash,
+      };
+    }),
+  ];
+}
+
+/** The free resources and the load differ by node. Each instance takes 0.1 cores. */
+export function summaryOfSimulatedNode(name: string, instances: number): Summary {
+  const random = new Prng(textHash([name]));
+  const total = { cpuMilli: 8_000, memoryBytes: 16_384 * MIB, diskBytes: 10 ** 11 };
+  const cpuMilli = 2_000 + Math.floor(random.next() * 6_000) - 100 * instances;
+  return summaryOfNode({
+    name,
+    total,
+    free: { ...total, cpuMilli },
+    load: random.next(),
+    architecture: 'amd64',
+    runtimes: ['process'],
+    labels: {},
+  });
+}
+
+export function helloOf(name: string): Hello {
+  return {
+    type: 'hello',
+    protocol: 1,
+    session: name,
+    kind: 'node',
+    software: withFeatures('bench'),
+    epoch: 'e1',
+    version: 0,
+    summary: summaryOfSimulatedNode(name, 0),
+    instances: [],
   };
 }
 
@@ -58,6 +111,7 @@ export class CoreDriver {
     for (const effect of this.core.step(Date.now(), input)) this.#carryOut(effect);
     this.#longestStepMs = Math.max(this.#longestStepMs, performance.now() - startMs);
   });
+  readonly #pacer: SnapshotPacer;
   readonly #sequences = new Map<string, number>();
   #ticks = 0;
   #entries: Uint8Array[] = [];
@@ -73,6 +127,12 @@ export class CoreDriver {
     this.#log = log;
     this.#options = options;
     this.core = new Orchestrator(orchestratorInit(options.policy));
+    this.#pacer = new SnapshotPacer({
+      clock: systemClock,
+      log,
+      take: (input) => this.#step(input),
+      onFailure: (error) => assert(false, error.message),
+    });
   }
 
   /** What has been proposed since `measure` was called. */
@@ -93,35 +153,19 @@ export class CoreDriver {
       ready: (leadership) => {
         if (this.core.leads && !leadership.leads)
           this.#awaited?.reject(new Error('the leadership was lost'));
-        this.#step({ type: 'leadershipChanged', leadership });
+        this.#pacer.takeAfterEntries({ type: 'leadershipChanged', leadership });
       },
-      committed: (entries) => this.#applyEntries(entries),
+      committed: (entries) => this.#pacer.committed(entries),
       dropped: (_, reason) => this.#awaited?.reject(new Error(reason)),
       failed: (error) => assert(false, error.message),
     });
     await ready;
     const registered = this.#until(() => this.core.state.children.size === children);
-    this.request(0, {
-      type: 'createToken',
-      id: 't',
-      secretHash: 'h',
-      role: 'worker',
-      expiresAtMs: null,
-      uses: null,
-    });
     const names = Array.from({ length: children }, (_, index) => `n${index}`);
-    for (const [index, name] of names.entries())
-      this.request(index + 1, {
-        type: 'registerChild',
-        name,
-        kind: 'node',
-        publicKeyFingerprint: name,
-        tokenId: 't',
-        secretHash: 'h',
-      });
+    for (const [ticket, request] of registrationsOf(names).entries()) this.request(ticket, request);
     await registered;
-    const random = new Prng(7);
-    for (const name of names) this.#connectChild(name, random);
+    for (const child of names)
+      this.#step({ type: 'childMessageReceived', child, message: helloOf(child) });
   }
 
   /** The time from the first request until `isMet`. Heartbeats continue meanwhile. */
@@ -165,39 +209,6 @@ export class CoreDriver {
     });
   }
 
-  #connectChild(name: string, random: Prng): void {
-    const total = { cpuMilli: 8_000, memoryBytes: 16_384 * MIB, diskBytes: 10 ** 11 };
-    const free = { ...total, cpuMilli: 2_000 + Math.floor(random.next() * 6_000) };
-    const summary = summaryOfNode({
-      name,
-      total,
-      free,
-      load: random.next(),
-      architecture: 'amd64',
-      runtimes: ['process'],
-      labels: {},
-    });
-    const hello = {
-      type: 'hello',
-      protocol: 1,
-      session: name,
-      kind: 'node',
-      software: withFeatures('bench'),
-      epoch: 'e1',
-      version: 0,
-    } as const;
-    this.#step({
-      type: 'childMessageReceived',
-      child: name,
-      message: { ...hello, summary, instances: [] },
-    });
-  }
-
-  #applyEntries(entries: readonly LogEntry[]): void {
-    for (const { index, data, proposal } of entries)
-      this.#step({ type: 'entryCommitted', index, data: new TextDecoder().decode(data), proposal });
-  }
-
   #step(input: OrchestratorInput): void {
     if (this.#inputs.take(input) && this.#awaited?.isMet()) this.#awaited.resolve();
   }
@@ -212,10 +223,8 @@ export class CoreDriver {
       assert(effect.answer.ok, 'the request was granted');
       this.#answeredCount += 1;
     }
-    if (effect.type === 'compact')
-      this.#log
-        .compact(new TextEncoder().encode(effect.snapshot), effect.index)
-        .catch((error: Error) => assert(false, error.message));
+    if (effect.type === 'continueSnapshot') this.#pacer.continueLater();
+    if (effect.type === 'compact') this.#pacer.compact(effect);
     if (effect.type === 'sendToChild' && effect.message.type === 'desired')
       this.#options.desired(effect.child, effect.message);
   }

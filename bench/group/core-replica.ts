@@ -1,8 +1,10 @@
 /** A follower for `commit`, with or without the core of an orchestrator. */
+import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { assert, must } from '../../src/core/base/assert.ts';
 import type { OrchestratorInput } from '../../src/core/orchestrator/contract.ts';
 import { Orchestrator } from '../../src/core/orchestrator/orchestrator.ts';
 import type { RaftLog } from '../../src/drivers/raft-log.ts';
+import { SnapshotPacer } from '../../src/drivers/snapshot-pacer.ts';
 import type { LogListener } from '../../src/ports/log.ts';
 import { orchestratorInit } from '../core-driver.ts';
 import { serveParent } from '../subprocess/serve-parent.ts';
@@ -45,19 +47,20 @@ function serveReplica(createListener: (log: RaftLog) => EntryListener): void {
 
 function createCore(log: RaftLog): EntryListener {
   const core = new Orchestrator(orchestratorInit('least-loaded'));
-  const step = (input: OrchestratorInput): void => {
-    for (const effect of core.step(Date.now(), input))
-      if (effect.type === 'compact')
-        void log.compact(new TextEncoder().encode(effect.snapshot), effect.index);
+  const take = (input: OrchestratorInput): void => {
+    for (const effect of core.step(Date.now(), input)) {
+      if (effect.type === 'continueSnapshot') pacer.continueLater();
+      if (effect.type === 'compact') pacer.compact(effect);
+    }
   };
+  const onFailure = (error: Error) => assert(false, error.message);
+  const pacer = new SnapshotPacer({ clock: systemClock, log, take, onFailure });
+  const step = (input: OrchestratorInput) => pacer.takeAfterEntries(input);
   return {
     restored: (snapshot, index) =>
       step({ type: 'snapshotRestored', snapshot: new TextDecoder().decode(snapshot), index }),
     ready: ({ term, leader }) =>
       step({ type: 'leadershipChanged', leadership: { leads: false, term, leader } }),
-    committed: (entries) => {
-      for (const { index, data } of entries)
-        step({ type: 'entryCommitted', index, data: new TextDecoder().decode(data) });
-    },
+    committed: (entries) => pacer.committed(entries),
   };
 }

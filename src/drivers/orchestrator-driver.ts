@@ -21,12 +21,13 @@ import type { OrchestratorEffect, OrchestratorInput } from '../core/orchestrator
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import type { Verdict } from '../core/swim/contract.ts';
 import type { Clock } from '../ports/clock.ts';
-import type { Log, LogEntry } from '../ports/log.ts';
+import type { Log } from '../ports/log.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { PolicyModule } from '../ports/policy-module.ts';
 import type { Downlink } from '../ports/uplink.ts';
 import { closeAll } from './close-all.ts';
 import { ParentLink, type ParentLinkComponents } from './parent-link.ts';
+import { SnapshotPacer } from './snapshot-pacer.ts';
 import type { WebhookCaller } from './webhook-caller.ts';
 
 export interface OrchestratorDriverComponents {
@@ -91,6 +92,7 @@ export class OrchestratorDriver {
   readonly #inputs = new InputQueue<OrchestratorInput>((input) =>
     this.#drain(this.core.step(this.#components.clock.nowMs(), input)),
   );
+  readonly #pacer: SnapshotPacer;
   readonly #answers = new PendingReplies<Result<RequestOutcome, RequestRefusal>>();
   readonly #watchers = new Set<OrchestratorWatcher>();
   #nextTicket = 1;
@@ -111,24 +113,27 @@ export class OrchestratorDriver {
   constructor(components: OrchestratorDriverComponents, core: Orchestrator) {
     this.#components = components;
     this.core = core;
+    const { clock, log, onFailure, onStateChanged: onEntriesApplied } = components;
+    const take = (input: OrchestratorInput) => this.#take(input);
+    this.#pacer = new SnapshotPacer({ clock, log, take, onEntriesApplied, onFailure });
     this.#parentLink =
       components.parent && new ParentLink(components.parent, this.#parentListener());
   }
 
   /** Resolves when the log has been read and, if this replica leads, children can connect. */
   async start(): Promise<void> {
-    const { log } = this.#components;
-    await log.open({
+    const take = (input: OrchestratorInput) => this.#pacer.takeAfterEntries(input);
+    await this.#components.log.open({
       restored: (snapshot, index) => {
-        this.#take({ type: 'snapshotRestored', snapshot: decode(snapshot), index });
+        take({ type: 'snapshotRestored', snapshot: decode(snapshot), index });
         this.#components.onStateChanged?.();
       },
-      committed: (entries) => this.#entriesCommitted(entries),
+      committed: (entries) => this.#pacer.committed(entries),
       ready: (leadership) => {
-        this.#take({ type: 'leadershipChanged', leadership });
+        take({ type: 'leadershipChanged', leadership });
         this.#components.onLeadershipChanged?.(leadership);
       },
-      dropped: (proposal, reason) => this.#take({ type: 'proposalDropped', proposal, reason }),
+      dropped: (proposal, reason) => take({ type: 'proposalDropped', proposal, reason }),
       failed: (error) => this.#components.onFailure(error),
     });
     this.#isStarted = true;
@@ -243,6 +248,7 @@ export class OrchestratorDriver {
     this.#isClosed = true;
     this.#cancelTick?.();
     this.#cancelReport?.();
+    this.#pacer.close();
     const { downlink, log, webhooks } = this.#components;
     await closeAll([
       () => webhooks?.close(),
@@ -279,17 +285,6 @@ export class OrchestratorDriver {
     this.parentSinceMs = this.#components.clock.nowMs();
   }
 
-  #entriesCommitted(entries: readonly LogEntry[]): void {
-    for (const entry of entries)
-      this.#take({
-        type: 'entryCommitted',
-        index: entry.index,
-        data: decode(entry.data),
-        proposal: entry.proposal,
-      });
-    this.#components.onStateChanged?.();
-  }
-
   #take(input: OrchestratorInput): void {
     if (this.#isClosed || !this.#inputs.take(input)) return;
     const { isServing, hasParentSession } = this.core;
@@ -324,8 +319,11 @@ export class OrchestratorDriver {
           logger.warn({ reason: effect.reason }, 'link to parent starts over');
           this.#parentLink?.reopen(effect.reason);
           break;
+        case 'continueSnapshot':
+          this.#pacer.continueLater();
+          break;
         case 'compact':
-          log.compact(encode(effect.snapshot), effect.index).catch(this.#components.onFailure);
+          this.#pacer.compact(effect);
           break;
         case 'wantLeadership':
           this.#components.group?.wantLeadership();

@@ -26,6 +26,8 @@ export type OrchestratorInput =
       readonly data: string;
       readonly proposal?: number | undefined;
     }
+  /** Answers `continueSnapshot`. */
+  | { readonly type: 'snapshotContinued' }
   /** Comes first when the log has been read. */
   | { readonly type: 'leadershipChanged'; readonly leadership: Leadership }
   | { readonly type: 'proposalDropped'; readonly proposal: number; readonly reason: string }
@@ -76,7 +78,10 @@ export type OrchestratorEffect =
   | { readonly type: 'disconnectChild'; readonly child: string }
   | { readonly type: 'sendToParent'; readonly message: UpMessage }
   | { readonly type: 'restartUplink'; readonly reason: string }
-  | { readonly type: 'compact'; readonly snapshot: string; readonly index: number }
+  /** A snapshot is unfinished. The next entry completes it in one step, so entries should wait. */
+  | { readonly type: 'continueSnapshot' }
+  /** The parts together are the text of the snapshot. */
+  | { readonly type: 'compact'; readonly parts: readonly string[]; readonly index: number }
   /** On demand: there is something to decide, and the group has no leader. */
   | { readonly type: 'wantLeadership' }
   /** On demand: the leader has to learn what this replica has observed. */
@@ -115,6 +120,8 @@ export interface OrchestratorInit {
   /** Whether the driver answers `askPolicyModule` (ADR 0040). */
   readonly hasPolicyModule?: boolean | undefined;
   readonly entriesPerSnapshot: number;
+  /** Simulations have small states, and need less than `limits.snapshotPartLength`. */
+  readonly snapshotPartLength?: number | undefined;
   /** For decision records. */
   readonly hash: Hash;
   /** Where the users of a network are (`UserPositions`). Without it, beside their instance. */

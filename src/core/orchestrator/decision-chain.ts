@@ -10,6 +10,7 @@
  *      contradicts the later rounds.
  */
 
+import { convertLazily } from '../base/json-texts.ts';
 import { limits } from '../base/limits.ts';
 import type {
   ChainLink,
@@ -77,11 +78,12 @@ export class DecisionChain {
   }
 
   verify(epoch: string): ChainVerdict {
-    return verifyChain(this.toJSON(), epoch, this.#hash);
+    const records = this.#chain.all().map(recordOf);
+    return verifyChain({ ...this.#chain.ends, records }, epoch, this.#hash);
   }
 
-  toJSON(): StoredChain {
-    return { ...this.#chain.ends, records: this.#chain.all().map(recordOf) };
+  toJSON(): ChainEnds & { readonly records: readonly unknown[] } {
+    return { ...this.#chain.ends, records: convertLazily(this.#chain.all(), recordOf) };
   }
 
   restore(kept: StoredChain): void {

@@ -71,7 +71,7 @@ test('the module narrows and ranks, and a replay has the same records without it
 
   const replayed = new OrchestratorState(INIT.hash);
   for (const entry of site.entries) apply(replayed, decodeCommand(entry));
-  expect(replayed.decisions.toJSON()).toEqual(site.core.state.decisions.toJSON());
+  expect(JSON.stringify(replayed.decisions)).toBe(JSON.stringify(site.core.state.decisions));
   expect(site.core.state.decisions.verify('e1').ok).toBe(true);
 });
 

@@ -239,6 +239,9 @@ export class Orchestrator {
       case 'snapshotRestored':
         this.#snapshotRestored(input.snapshot, input.index);
         return;
+      case 'snapshotContinued':
+        this.#snapshots.continue();
+        return;
       case 'entryCommitted':
         this.#entryCommitted(input.index, input.data, input.proposal);
         return;
@@ -316,6 +319,7 @@ export class Orchestrator {
   }
 
   #entryCommitted(index: number, data: string, proposal: number | undefined): void {
+    this.#snapshots.finish();
     const logged = this.#rounds.commandOf(proposal) ?? decodeCommand(data);
     const changes = apply(this.state, logged);
     if (proposal !== undefined) {

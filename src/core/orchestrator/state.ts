@@ -17,6 +17,7 @@ import { AccessTable } from '../access/access-table.ts';
 import { ObjectTable } from '../artifacts/object-table.ts';
 import { AuditTrail } from '../audit/audit-trail.ts';
 import { assert, must } from '../base/assert.ts';
+import { convertLazily } from '../base/json-texts.ts';
 import type { TokenRecord } from '../model/membership.ts';
 import type { NodeContents } from '../model/node-contents.ts';
 import type { PublishedPort } from '../model/publish.ts';
@@ -251,7 +252,7 @@ export class OrchestratorState {
       nextNumber: this.nextNumber,
       upstream: this.upstream,
       parentImageRetentionMs: this.parentImageRetentionMs,
-      services: [...this.services.values()].map((service) => ({
+      services: convertLazily(this.services.values(), (service) => ({
         ...service,
         specs: [...service.specs].map(([generation, spec]) => [generation, writeSpec(spec)]),
         declared: service.declared && writeSpec(service.declared),

@@ -20,6 +20,7 @@ import { sha256 } from '../../drivers/sha256.ts';
 import type { LogEntry } from '../../ports/log.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { OrchestratorMachine } from '../node-machine.ts';
+import { checkRestoredState } from '../restored-state.ts';
 import type { Host } from '../runtime.ts';
 import type { DeploymentWorld } from './deployment-world.ts';
 
@@ -128,6 +129,7 @@ export class DeploymentCheckers {
         created.add(decision.id);
       }
     }
+    checkRestoredState(core.state);
     const [replayed, present] = [JSON.stringify(state), JSON.stringify(core.state)];
     // A restored snapshot can have the same fields in another order.
     if (replayed !== present && !isEqual(JSON.parse(replayed), JSON.parse(present)))

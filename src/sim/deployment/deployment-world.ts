@@ -13,6 +13,7 @@ import {
   SECRET_HASH,
 } from '../node-machine.ts';
 import { NodeWorld } from '../node-world.ts';
+import { SNAPSHOT_PART_LENGTH } from '../restored-state.ts';
 import type { Host } from '../runtime.ts';
 import { machineName } from '../uplink-network.ts';
 import { SimulatedUsers } from '../users.ts';
@@ -184,6 +185,7 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
         policy: pick(this.random, ['spread', 'first-fit', 'least-loaded', 'best-fit']),
         hasPolicyModule: this.knobs.hasPolicyModule,
         entriesPerSnapshot: this.knobs.entriesPerSnapshot,
+        snapshotPartLength: SNAPSHOT_PART_LENGTH,
         hash: sha256,
         positionOf: (network) => this.users.positionOf(network),
       },

@@ -210,8 +210,11 @@ export class CoreProcess implements ParentEnd {
       case 'restartUplink':
         this.#parent?.reopen();
         return;
+      case 'continueSnapshot':
+        this.take({ type: 'snapshotContinued' });
+        return;
       case 'compact':
-        this.#log.compact(effect.snapshot, effect.index);
+        this.#log.compact(effect.parts.join(''), effect.index);
         return;
       case 'happened':
         this.#world.trace.add(this.#init.name, `${effect.event.subject} ${effect.event.message}`);

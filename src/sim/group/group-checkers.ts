@@ -3,7 +3,7 @@
  * replicas are compared with it.
  *
  *  G1. All replicas receive the same entries with the same indices, and miss none. A snapshot is
- *      the state at its index.
+ *      the state at its index, and restores this state.
  *  G2. S1 to S6 of the orchestrator's state hold on every replica. All have the same chain of
  *      decision records.
  *  G3. A child is told to run an instance only if it was assigned to it. Another child gets an
@@ -22,8 +22,11 @@ import type { LogEntry } from '../../ports/log.ts';
 import { EVENTS_PER_PLACER_CHECK } from '../deployment/deployment-checkers.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { Trace } from '../kernel/trace.ts';
+import { checkRestoredState } from '../restored-state.ts';
 import type { Host } from '../runtime.ts';
 import type { ReplicaProcess } from './replica-process.ts';
+
+const ENTRIES_PER_RESTORE_CHECK = 16;
 
 interface CommittedEntry {
   readonly text: string;
@@ -102,6 +105,7 @@ export class GroupCheckers {
     if (isRepeated && answer !== null) this.answered(key, answer);
     if (key !== undefined) this.#answers.set(key, JSON.stringify(answer));
     assertState(this.state);
+    if (index % ENTRIES_PER_RESTORE_CHECK === 0) checkRestoredState(this.state);
     this.#follow(logged.command);
     const tip = this.state.decisions.tip.hash;
     const entry = { text, digest: sha256(after), tip, previousIndex: this.index };

@@ -1,0 +1,19 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { convertLazily, jsonTexts } from './json-texts.ts';
+
+it('yields the text of JSON.stringify', () => {
+  const values = fc.anything({ withDate: true, withMap: true, withSparseArray: false });
+  fc.assert(
+    fc.property(values, (value) => {
+      expect([...jsonTexts({ value })].join('')).toBe(JSON.stringify({ value }));
+    }),
+  );
+});
+
+it('converts an item only when its text is needed', () => {
+  const converted: number[] = [];
+  const texts = jsonTexts(convertLazily([7, 8], (item) => converted.push(item)));
+  expect([texts.next().value, texts.next().value]).toEqual(['[', '1']);
+  expect(converted).toEqual([7]);
+});

@@ -1,0 +1,110 @@
+/**
+ * Lets an orchestrator take a snapshot in many short steps (ADR 0045). Between them the process
+ * reads heartbeats and requests. Committed entries wait meanwhile, because the core would complete
+ * the snapshot in one long step before it applies an entry (SN1).
+ *
+ * Invariants:
+ *  SN2. The core receives the inputs of the log in their order. Only entries wait: a change of the
+ *       leader is never delayed.
+ */
+import { limits } from '../core/base/limits.ts';
+import type { OrchestratorEffect, OrchestratorInput } from '../core/orchestrator/contract.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Log, LogEntry } from '../ports/log.ts';
+
+export interface SnapshotPacerComponents {
+  readonly clock: Pick<Clock, 'startTimer'>;
+  readonly log: Pick<Log, 'compact'>;
+  /** Gives an input to the core. */
+  readonly take: (input: OrchestratorInput) => void;
+  readonly onEntriesApplied?: (() => void) | undefined;
+  readonly onFailure: (error: Error) => void;
+}
+
+/** Between two parts. No timer of Node is shorter. */
+const PAUSE_MS = 1;
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+export class SnapshotPacer {
+  readonly #components: SnapshotPacerComponents;
+  readonly #waiting: LogEntry[] = [];
+  /** Not null while the core has an unfinished snapshot. */
+  #cancelPart: (() => void) | null = null;
+  #cancelEncoding: (() => void) | null = null;
+
+  constructor(components: SnapshotPacerComponents) {
+    this.#components = components;
+  }
+
+  committed(entries: readonly LogEntry[]): void {
+    for (const entry of entries) this.#waiting.push(entry);
+    this.#apply(limits.logEntriesPerSnapshot);
+  }
+
+  /** SN2: for all other inputs of the log. */
+  takeAfterEntries(input: OrchestratorInput): void {
+    this.#apply(0);
+    if (input.type === 'snapshotRestored') this.close();
+    this.#components.take(input);
+  }
+
+  /** Carries out the effect `continueSnapshot`. */
+  continueLater(): void {
+    this.#cancelPart?.();
+    this.#cancelPart = this.#components.clock.startTimer(PAUSE_MS, () => {
+      this.#cancelPart = null;
+      this.#components.take({ type: 'snapshotContinued' });
+      this.#apply(limits.logEntriesPerSnapshot);
+    });
+  }
+
+  /** Encodes one part at a time. A newer snapshot replaces this one if it is not complete. */
+  compact({ parts, index }: Extract<OrchestratorEffect, { type: 'compact' }>): void {
+    const { clock, log, onFailure } = this.#components;
+    this.close();
+    const encoded: Uint8Array[] = [];
+    const encodeNext = (): void => {
+      encoded.push(encoder.encode(parts[encoded.length]));
+      if (encoded.length < parts.length) this.#cancelEncoding = clock.startTimer(PAUSE_MS, encodeNext);
+      else log.compact(concatenate(encoded), index).catch(onFailure);
+    };
+    encodeNext();
+  }
+
+  /** Gives up the snapshot. The log still has all entries since the one before. */
+  close(): void {
+    this.#cancelPart?.();
+    this.#cancelEncoding?.();
+    this.#cancelPart = this.#cancelEncoding = null;
+  }
+
+  /** `mayWait`: this many entries may wait for an unfinished snapshot. */
+  #apply(mayWait: number): void {
+    let hasApplied = false;
+    while (this.#cancelPart === null || this.#waiting.length > mayWait) {
+      const entry = this.#waiting.shift();
+      if (!entry) break;
+      const { index, data, proposal } = entry;
+      this.#components.take({
+        type: 'entryCommitted',
+        index,
+        data: decoder.decode(data),
+        proposal,
+      });
+      hasApplied = true;
+    }
+    if (hasApplied) this.#components.onEntriesApplied?.();
+  }
+}
+
+function concatenate(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    whole.set(part, at);
+    at += part.length;
+  }
+  return whole;
+}
