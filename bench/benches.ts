@@ -103,6 +103,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./log.ts')).log,
   },
   {
+    name: 'steps',
+    summary: 'the longest step of the core for each kind of input, with up to 10,000 nodes',
+    load: async () => (await import('./steps/steps.ts')).steps,
+  },
+  {
     name: 'commit',
     summary:
       'committed placements per second over 10,000 children, with one and with three replicas',
