@@ -9,12 +9,12 @@ import { assert } from '../src/core/base/assert.ts';
 import { limits } from '../src/core/base/limits.ts';
 import { Prng } from '../src/core/base/prng.ts';
 import { textHash } from '../src/core/base/text-hash.ts';
-import type { Summary } from '../src/core/model/summary.ts';
 import { summaryOfNode } from '../src/core/capacity/summaries.ts';
 import { withFeatures } from '../src/core/model/features.ts';
 import type { DesiredMessage, Hello } from '../src/core/model/messages.ts';
 import type { ClientRequest } from '../src/core/model/requests.ts';
 import type { PlacementPolicyName } from '../src/core/model/service.ts';
+import type { Summary } from '../src/core/model/summary.ts';
 import type { TaskReport } from '../src/core/model/task-messages.ts';
 import type {
   OrchestratorEffect,
@@ -23,7 +23,7 @@ import type {
 } from '../src/core/orchestrator/contract.ts';
 import { Orchestrator } from '../src/core/orchestrator/orchestrator.ts';
 import { sha256 } from '../src/drivers/sha256.ts';
-import { SnapshotPacer } from '../src/drivers/snapshot-pacer.ts';
+import { StepPacer } from '../src/drivers/step-pacer.ts';
 import type { Log } from '../src/ports/log.ts';
 
 const TICK_MS = 500;
@@ -111,7 +111,7 @@ export class CoreDriver {
     for (const effect of this.core.step(Date.now(), input)) this.#carryOut(effect);
     this.#longestStepMs = Math.max(this.#longestStepMs, performance.now() - startMs);
   });
-  readonly #pacer: SnapshotPacer;
+  readonly #pacer: StepPacer;
   readonly #sequences = new Map<string, number>();
   #ticks = 0;
   #entries: Uint8Array[] = [];
@@ -127,7 +127,7 @@ export class CoreDriver {
     this.#log = log;
     this.#options = options;
     this.core = new Orchestrator(orchestratorInit(options.policy));
-    this.#pacer = new SnapshotPacer({
+    this.#pacer = new StepPacer({
       clock: systemClock,
       log,
       take: (input) => this.#step(input),
@@ -223,8 +223,7 @@ export class CoreDriver {
       assert(effect.answer.ok, 'the request was granted');
       this.#answeredCount += 1;
     }
-    if (effect.type === 'continueSnapshot') this.#pacer.continueLater();
-    if (effect.type === 'compact') this.#pacer.compact(effect);
+    this.#pacer.carryOut(effect);
     if (effect.type === 'sendToChild' && effect.message.type === 'desired')
       this.#options.desired(effect.child, effect.message);
   }

@@ -92,7 +92,7 @@ function measure(childCount: number): PlacementTimes {
   const refusalMs = measureMedianMs(
     warmUp.map((_, number) => demandFor(number, 64)),
     (demand) => {
-      assert(Ranking.of(demand, POLICY, children).best({}) === null, 'no child has 64 free cores');
+      assert(Ranking.of(demand, POLICY, children).best() === null, 'no child has 64 free cores');
       refusalsOf(demand, children);
     },
   );
@@ -107,7 +107,7 @@ function place(demand: Demand, children: readonly Candidate[], instances: number
   const ranking = Ranking.of(demand, POLICY, children);
   const byName = instances === 1 ? null : new Map(children.map((child) => [child.name, child]));
   for (let placed = 0; placed < instances; placed++) {
-    const best = must(ranking.best({}), 'room');
+    const best = must(ranking.best(), 'room');
     const child = byName?.get(best.child);
     if (child) ranking.update({ ...child, summary: best.left });
   }

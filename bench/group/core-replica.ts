@@ -4,7 +4,7 @@ import { assert, must } from '../../src/core/base/assert.ts';
 import type { OrchestratorInput } from '../../src/core/orchestrator/contract.ts';
 import { Orchestrator } from '../../src/core/orchestrator/orchestrator.ts';
 import type { RaftLog } from '../../src/drivers/raft-log.ts';
-import { SnapshotPacer } from '../../src/drivers/snapshot-pacer.ts';
+import { StepPacer } from '../../src/drivers/step-pacer.ts';
 import type { LogListener } from '../../src/ports/log.ts';
 import { orchestratorInit } from '../core-driver.ts';
 import { serveParent } from '../subprocess/serve-parent.ts';
@@ -48,13 +48,10 @@ function serveReplica(createListener: (log: RaftLog) => EntryListener): void {
 function createCore(log: RaftLog): EntryListener {
   const core = new Orchestrator(orchestratorInit('least-loaded'));
   const take = (input: OrchestratorInput): void => {
-    for (const effect of core.step(Date.now(), input)) {
-      if (effect.type === 'continueSnapshot') pacer.continueLater();
-      if (effect.type === 'compact') pacer.compact(effect);
-    }
+    for (const effect of core.step(Date.now(), input)) pacer.carryOut(effect);
   };
   const onFailure = (error: Error) => assert(false, error.message);
-  const pacer = new SnapshotPacer({ clock: systemClock, log, take, onFailure });
+  const pacer = new StepPacer({ clock: systemClock, log, take, onFailure });
   const step = (input: OrchestratorInput) => pacer.takeAfterEntries(input);
   return {
     restored: (snapshot, index) =>

@@ -8,14 +8,23 @@ export const INSTANCES_PER_NODE = 2;
 const SERVICES = 20;
 
 /** `onPhase` is called when a phase has ended. */
-export function runScenario(site: TimedSite, nodes: number, onPhase: (name: string) => void): void {
+export function runScenario(
+  site: TimedSite,
+  nodes: number,
+  onPhase: (name: string) => void = () => {},
+): void {
   const { state } = site.core;
   const instances = INSTANCES_PER_NODE * nodes;
   const names = Array.from({ length: SERVICES }, (_, index) => `web${index}`);
   const apply = (name: string, command: string, labels = {}) => {
     const resources = { cpu: 0.1, memory: '64Mi' };
     const replicas = instances / SERVICES;
-    const spec = serviceSpecSchema.parse({ runtime: 'process', command: [command], replicas, resources });
+    const spec = serviceSpecSchema.parse({
+      runtime: 'process',
+      command: [command],
+      replicas,
+      resources,
+    });
     site.request({ type: 'applyService', name, labels, spec });
   };
   const running = () => [...site.nodes.values()].reduce((sum, one) => sum + one.instances.size, 0);

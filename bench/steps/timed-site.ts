@@ -12,7 +12,12 @@ import type {
   OrchestratorInput,
 } from '../../src/core/orchestrator/contract.ts';
 import { Orchestrator } from '../../src/core/orchestrator/orchestrator.ts';
-import { helloOf, orchestratorInit, registrationsOf, summaryOfSimulatedNode } from '../core-driver.ts';
+import {
+  helloOf,
+  orchestratorInit,
+  registrationsOf,
+  summaryOfSimulatedNode,
+} from '../core-driver.ts';
 import { StepTimes } from './step-times.ts';
 
 const TICK_MS = 500;
@@ -41,6 +46,7 @@ export class TimedSite {
   readonly #random = new Prng(7);
   #inputs: OrchestratorInput[] = [];
   #isSnapshotUnfinished = false;
+  #isWorkLeft = false;
   #nowMs = Date.UTC(2026, 0);
   #index = 0;
 
@@ -118,6 +124,7 @@ export class TimedSite {
 
   #step(input: OrchestratorInput): void {
     this.#isSnapshotUnfinished = false;
+    if (input.type === 'workContinued') this.#isWorkLeft = false;
     const effects = this.times.measure(input, () => this.core.step(this.#nowMs, input));
     for (const effect of effects) this.#carryOut(effect);
   }
@@ -128,6 +135,10 @@ export class TimedSite {
       this.#inputs.push({ type: 'entryCommitted', index: ++this.#index, data, proposal });
     }
     if (effect.type === 'answer') assert(effect.answer.ok, 'the request was granted');
+    if (effect.type === 'continueWork' && !this.#isWorkLeft) {
+      this.#isWorkLeft = true;
+      this.#inputs.push({ type: 'workContinued' });
+    }
     if (effect.type === 'continueSnapshot') this.#isSnapshotUnfinished = true;
     if (effect.type === 'compact') this.snapshot = effect.parts;
     if (effect.type !== 'sendToChild' || effect.message.type !== 'desired') return;

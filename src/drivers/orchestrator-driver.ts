@@ -27,7 +27,7 @@ import type { PolicyModule } from '../ports/policy-module.ts';
 import type { Downlink } from '../ports/uplink.ts';
 import { closeAll } from './close-all.ts';
 import { ParentLink, type ParentLinkComponents } from './parent-link.ts';
-import { SnapshotPacer } from './snapshot-pacer.ts';
+import { StepPacer } from './step-pacer.ts';
 import type { WebhookCaller } from './webhook-caller.ts';
 
 export interface OrchestratorDriverComponents {
@@ -92,7 +92,7 @@ export class OrchestratorDriver {
   readonly #inputs = new InputQueue<OrchestratorInput>((input) =>
     this.#drain(this.core.step(this.#components.clock.nowMs(), input)),
   );
-  readonly #pacer: SnapshotPacer;
+  readonly #pacer: StepPacer;
   readonly #answers = new PendingReplies<Result<RequestOutcome, RequestRefusal>>();
   readonly #watchers = new Set<OrchestratorWatcher>();
   #nextTicket = 1;
@@ -115,7 +115,7 @@ export class OrchestratorDriver {
     this.core = core;
     const { clock, log, onFailure, onStateChanged: onEntriesApplied } = components;
     const take = (input: OrchestratorInput) => this.#take(input);
-    this.#pacer = new SnapshotPacer({ clock, log, take, onEntriesApplied, onFailure });
+    this.#pacer = new StepPacer({ clock, log, take, onEntriesApplied, onFailure });
     this.#parentLink =
       components.parent && new ParentLink(components.parent, this.#parentListener());
   }
@@ -319,11 +319,10 @@ export class OrchestratorDriver {
           logger.warn({ reason: effect.reason }, 'link to parent starts over');
           this.#parentLink?.reopen(effect.reason);
           break;
+        case 'continueWork':
         case 'continueSnapshot':
-          this.#pacer.continueLater();
-          break;
         case 'compact':
-          this.#pacer.compact(effect);
+          this.#pacer.carryOut(effect);
           break;
         case 'wantLeadership':
           this.#components.group?.wantLeadership();

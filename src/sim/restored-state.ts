@@ -4,9 +4,6 @@ import { jsonTexts } from '../core/base/json-texts.ts';
 import { OrchestratorState } from '../core/orchestrator/state.ts';
 import { SimulationFailure } from './kernel/failure.ts';
 
-/** So short that simulated snapshots have several parts, and faults happen between them. */
-export const SNAPSHOT_PART_LENGTH = 4_096;
-
 /**
  * Compares the stored form, which finds a table that `restore` forgets, and each field of the
  * object, which finds a table that `toJSON` forgets.

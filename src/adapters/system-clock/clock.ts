@@ -11,6 +11,11 @@ export const systemClock: Clock = {
   nowMs: () => Date.now(),
   elapsedMs: () => performance.now(),
   startTimer(delayMs, callback) {
+    if (delayMs === 0) {
+      // `setTimeout` waits for a millisecond at least.
+      const immediate = setImmediate(callback);
+      return () => clearImmediate(immediate);
+    }
     let timer: NodeJS.Timeout;
     const wait = (restMs: number): void => {
       const stepMs = Math.min(restMs, LONGEST_TIMER_MS);

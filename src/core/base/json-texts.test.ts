@@ -11,6 +11,13 @@ it('yields the text of JSON.stringify', () => {
   );
 });
 
+it('yields a long list inside an item of a list in many texts', () => {
+  const value = [{ records: [] }, { name: 'a', records: new Array(100).fill(7) }];
+  const texts = [...jsonTexts(value)];
+  expect(texts.join('')).toBe(JSON.stringify(value));
+  expect(texts.length).toBeGreaterThan(100);
+});
+
 it('converts an item only when its text is needed', () => {
   const converted: number[] = [];
   const texts = jsonTexts(convertLazily([7, 8], (item) => converted.push(item)));

@@ -1,28 +1,38 @@
 /** Serialises a large value bit by bit, so that the caller can do other work in between. */
 
-/** Deeper values are records, which `JSON.stringify` serialises faster. */
-const LEVELS = 4;
+/** An item of a list is one text, unless one of its fields is a list that is longer than this. */
+const SHORT_LIST = 64;
 
 /**
- * Yields texts that together equal `JSON.stringify(value)`. Each item of a list is one text. The
- * value must not change before the last text.
+ * Yields texts that together equal `JSON.stringify(value)`. The value must not change before the
+ * last text.
  */
-export function* jsonTexts(value: unknown, levels = LEVELS): Generator<string, void> {
+export function* jsonTexts(value: unknown): Generator<string, void> {
   const json = hasToJson(value) ? value.toJSON() : value;
   if (Array.isArray(json)) {
     yield '[';
-    for (const [at, item] of json.entries())
-      yield `${at === 0 ? '' : ','}${JSON.stringify(item) ?? 'null'}`;
+    for (const [at, item] of json.entries()) {
+      const comma = at === 0 ? '' : ',';
+      if (hasLongList(item)) {
+        yield comma;
+        yield* jsonTexts(item);
+      } else yield `${comma}${JSON.stringify(item) ?? 'null'}`;
+    }
     yield ']';
-  } else if (typeof json === 'object' && json !== null && levels > 0) {
+  } else if (typeof json === 'object' && json !== null) {
     const fields = Object.entries(json).filter(([, field]) => field !== undefined);
     yield '{';
     for (const [at, [name, field]] of fields.entries()) {
       yield `${at === 0 ? '' : ','}${JSON.stringify(name)}:`;
-      yield* jsonTexts(field, levels - 1);
+      yield* jsonTexts(field);
     }
     yield '}';
   } else yield JSON.stringify(json);
+}
+
+function hasLongList(item: unknown): boolean {
+  if (typeof item !== 'object' || item === null) return false;
+  return Object.values(item).some((field) => Array.isArray(field) && field.length > SHORT_LIST);
 }
 
 /** For a `toJSON` with a long list: each item is converted only when it is serialised. */

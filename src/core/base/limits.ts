@@ -250,8 +250,6 @@ export const limits = {
    * the memory of the replicas, which hold these entries.
    */
   logBytesPerSnapshot: 8 * 1024 * 1024,
-  /** Characters of a snapshot that one step writes. Protects heartbeats, which wait for it. */
-  snapshotPartLength: 128 * 1024,
   /**
    * One log entry. Protects the memory of the replicas. The largest request body fits, with the
    * data that the orchestrator adds.

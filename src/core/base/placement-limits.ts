@@ -1,5 +1,9 @@
-/** The limits of policy modules and of rebalancing. They are a part of limits.ts. */
+/** The limits of steps, of policy modules and of rebalancing. They are a part of limits.ts. */
 export const placementLimits = {
+  /** Children or instances that one step looks at. Protects heartbeats, which wait for it. */
+  recordsPerStep: 1_000,
+  /** Characters of a snapshot that one step writes. Protects heartbeats, which wait for it. */
+  snapshotPartLength: 128 * 1024,
   /** The file of a policy module. Protects the memory of the orchestrator. */
   policyModuleBytes: 1024 * 1024,
   /** Time for Node to start the process of a policy module. Protects waiting placements. */

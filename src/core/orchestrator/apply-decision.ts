@@ -221,10 +221,12 @@ function forgetInstance(
 ): void {
   if (instance.child !== null) changes.changedChildren.add(instance.child);
   changes.capacityFreed = true;
+  const successors = state.successorsOf(instance.id);
   state.removeInstance(instance);
   changes.removedInstances.push(instance.id);
-  for (const other of state.instancesOf(instance.service))
-    if (other.replaces === instance.id && other.child === null) forgetFinishedMove(state, other);
+  for (const other of successors)
+    if (other.service === instance.service && other.child === null)
+      forgetFinishedMove(state, other);
   finishService(state, instance.service, changes);
 }
 

@@ -46,6 +46,8 @@ export class Candidates {
   readonly #known = new Map<string, ChildCapacity>();
   /** The candidates after the placements of this round. Their `instancesOfService` is 0. */
   readonly #candidates = new Map<string, Candidate>();
+  /** The candidates that are not `connected`. They are few, so a look-up is fast. */
+  readonly #disconnected = new Set<string>();
   /** The placements of this round by child, in order. They may not be committed. */
   readonly #given = new Map<string, TentativePlacement[]>();
   /** Children that may have changed. Null: all of them. */
@@ -76,9 +78,14 @@ export class Candidates {
     return this.#candidates.values();
   }
 
+  names(): string[] {
+    return [...this.#candidates.keys()];
+  }
+
   reset(): void {
     this.#known.clear();
     this.#candidates.clear();
+    this.#disconnected.clear();
     this.#given.clear();
     this.#changes = [];
     this.touchAll(0);
@@ -98,8 +105,8 @@ export class Candidates {
     this.#nowMs = nowMs;
     if (this.#touched === null) return;
     for (const [name, link] of this.#observed.children) {
-      const known = this.#candidates.get(name);
-      if (known && known.connected !== this.#isConnected(link)) this.#touched.add(name);
+      const hasChanged = this.#isConnected(link) === this.#disconnected.has(name);
+      if (hasChanged && this.#candidates.has(name)) this.#touched.add(name);
     }
   }
 
@@ -107,19 +114,22 @@ export class Candidates {
     this.#changes = [];
   }
 
-  /** B1. Called at the beginning of a round. */
-  refresh(): void {
+  /**
+   * B1. Called at the beginning of a round. Looks at `limit` children at most, and returns whether
+   * all candidates are up to date.
+   */
+  refresh(limit = Number.POSITIVE_INFINITY): boolean {
+    this.#touched ??= new Set([...this.#state.children.keys(), ...this.#candidates.keys()]);
     const touched = this.#touched;
-    if (touched === null) {
-      for (const name of this.#state.children.keys()) this.#refreshOne(name);
-      for (const name of this.#candidates.keys())
-        if (!this.#state.children.has(name)) this.#drop(name);
-    } else {
-      for (const name of this.#given.keys()) touched.add(name);
-      for (const name of touched) this.#refreshOne(name);
+    for (const name of this.#given.keys()) touched.add(name);
+    let count = 0;
+    for (const name of touched) {
+      if (++count > limit) return false;
+      this.#refreshOne(name);
+      this.#given.delete(name);
+      touched.delete(name);
     }
-    this.#touched = new Set();
-    this.#given.clear();
+    return true;
   }
 
   give(child: string, given: TentativePlacement, left: Summary): void {
@@ -163,6 +173,8 @@ export class Candidates {
       return;
     }
     const { candidate } = isFresh ? known : this.#learn(member, link, summary);
+    if (connected) this.#disconnected.delete(name);
+    else this.#disconnected.add(name);
     this.#changed({ ...candidate, connected, cordoned });
   }
 
@@ -177,6 +189,7 @@ export class Candidates {
 
   #drop(name: string): void {
     this.#candidates.delete(name);
+    this.#disconnected.delete(name);
     this.#known.delete(name);
     this.#changes.push(name);
   }

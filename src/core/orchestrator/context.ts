@@ -16,6 +16,7 @@ import { PublishedPorts } from './published-ports.ts';
 import { ReadingSums } from './reading-sums.ts';
 import type { ScalingStatus } from './scaling-watch.ts';
 import { OrchestratorState } from './state.ts';
+import { StepBudget } from './step-budget.ts';
 import { UserContext } from './user-context.ts';
 import type { ViewContext } from './views.ts';
 
@@ -33,6 +34,7 @@ export class OrchestratorContext {
   readonly observations: Observations;
   readonly feed = new ChangeFeed();
   readonly features = new GroupFeatures(this);
+  readonly budget: StepBudget;
   readonly users: UserContext;
   /** What a cluster reports about the tasks of its parent. */
   readonly parentTasks: ParentReports;
@@ -52,10 +54,13 @@ export class OrchestratorContext {
   #nextEvent = 1;
   /** The gaps since the last `timePassed`. */
   #gapsMs = 0;
+  /** The number of children when all had connected last. Many steps ask for that. */
+  #connectedChildren = 0;
   #effects: OrchestratorEffect[] = [];
 
   constructor(init: OrchestratorInit) {
     this.init = init;
+    this.budget = new StepBudget(init.recordsPerStep);
     this.state = new OrchestratorState(init.hash);
     this.parentTasks = new ParentReports(this.state.tasks);
     this.users = new UserContext(init.positionOf);
@@ -126,6 +131,7 @@ export class OrchestratorContext {
   }
 
   takeEffects(): readonly OrchestratorEffect[] {
+    if (this.budget.endStep()) this.emit({ type: 'continueWork' });
     const effects = this.#effects;
     this.#effects = [];
     return effects;
@@ -154,6 +160,7 @@ export class OrchestratorContext {
   /** Drops all observations. Children have to say hello again. */
   resetObservations(): void {
     this.observations.reset();
+    this.#connectedChildren = 0;
     this.feed.observationsReset();
   }
 
@@ -172,8 +179,11 @@ export class OrchestratorContext {
   /** Whether all children have connected, or have had the time to. */
   get areChildrenKnown(): boolean {
     if (this.nowMs - this.observingSinceMs > CONNECT_WITHIN_MS) return true;
-    for (const link of this.observations.children.values()) if (!link.hasConnected) return false;
-    return this.observations.children.size > 0;
+    const { children } = this.observations;
+    if (children.size !== this.#connectedChildren)
+      for (const link of children.values()) if (!link.hasConnected) return false;
+    this.#connectedChildren = children.size;
+    return children.size > 0;
   }
 
   /** The view of an instance also shows where its successor is, or why it has no place. */

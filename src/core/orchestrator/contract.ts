@@ -28,6 +28,8 @@ export type OrchestratorInput =
     }
   /** Answers `continueSnapshot`. */
   | { readonly type: 'snapshotContinued' }
+  /** Answers `continueWork`. */
+  | { readonly type: 'workContinued' }
   /** Comes first when the log has been read. */
   | { readonly type: 'leadershipChanged'; readonly leadership: Leadership }
   | { readonly type: 'proposalDropped'; readonly proposal: number; readonly reason: string }
@@ -78,6 +80,8 @@ export type OrchestratorEffect =
   | { readonly type: 'disconnectChild'; readonly child: string }
   | { readonly type: 'sendToParent'; readonly message: UpMessage }
   | { readonly type: 'restartUplink'; readonly reason: string }
+  /** Work did not fit into this step. Other inputs may come before `workContinued`. */
+  | { readonly type: 'continueWork' }
   /** A snapshot is unfinished. The next entry completes it in one step, so entries should wait. */
   | { readonly type: 'continueSnapshot' }
   /** The parts together are the text of the snapshot. */
@@ -122,6 +126,8 @@ export interface OrchestratorInit {
   readonly entriesPerSnapshot: number;
   /** Simulations have small states, and need less than `limits.snapshotPartLength`. */
   readonly snapshotPartLength?: number | undefined;
+  /** The same for `limits.recordsPerStep`. */
+  readonly recordsPerStep?: number | undefined;
   /** For decision records. */
   readonly hash: Hash;
   /** Where the users of a network are (`UserPositions`). Without it, beside their instance. */

@@ -37,11 +37,10 @@ import type { EventView, RefusalView } from '../model/views.ts';
 import { digestOfEntries } from './access-sender.ts';
 import { AlertRounds } from './alert-rounds.ts';
 import { apply } from './apply.ts';
-import type { AppliedChanges } from './changes.ts';
 import { ChildSessions } from './child-sessions.ts';
 import { CleanupRounds } from './cleanup-rounds.ts';
 import { ClusterStatus } from './cluster-status.ts';
-import { decodeCommand, type LoggedCommand } from './commands.ts';
+import { decodeCommand } from './commands.ts';
 import { OrchestratorContext } from './context.ts';
 import type { OrchestratorEffect, OrchestratorInit, OrchestratorInput } from './contract.ts';
 import { DecisionRounds } from './decision-rounds.ts';
@@ -54,7 +53,7 @@ import { ParentSession } from './parent-session.ts';
 import { Placer } from './placer.ts';
 import { PoolIndex } from './pool-index.ts';
 import { ProposalTracker } from './proposal-tracker.ts';
-import { type ChangeReaders, publishChanges } from './publish-changes.ts';
+import { type ChangeReaders, publishChanges, publishEvents } from './publish-changes.ts';
 import { ReconcileQueue } from './reconcile-queue.ts';
 import type { Rounds } from './rounds.ts';
 import { serviceDirectory } from './service-directory.ts';
@@ -95,7 +94,7 @@ export class Orchestrator {
     const context = new OrchestratorContext(init);
     this.#context = context;
     const module = init.hasPolicyModule ? new ModulePlacer(context) : null;
-    this.#placer = new Placer(context.state, context.observations, init, module);
+    this.#placer = new Placer(context.state, context.observations, init, module, context.budget);
     this.#placer.subscribeTo(context.feed);
     this.#queue = new ReconcileQueue(context, this.#placer);
     this.#proposals = new ProposalTracker(context);
@@ -242,6 +241,9 @@ export class Orchestrator {
       case 'snapshotContinued':
         this.#snapshots.continue();
         return;
+      case 'workContinued':
+        this.#context.readings.continueRound();
+        return;
       case 'entryCommitted':
         this.#entryCommitted(input.index, input.data, input.proposal);
         return;
@@ -326,18 +328,12 @@ export class Orchestrator {
       for (const rounds of this.#allRounds) rounds.committed(proposal);
       this.#proposals.committed(proposal, changes.answer);
     }
-    this.#publishEvents(changes, logged);
+    publishEvents(this.#context, changes, logged, this.#isReady);
     publishChanges(this.#readers, changes);
     this.#snapshots.entryApplied(index, data);
     // The digest in the hello did not contain this entry, so a revocation could get lost.
     if (logged.command.type === 'parentAccess' && this.#parent.hasReplaced(logged.command.session))
       this.#context.emit({ type: 'restartUplink', reason: 'users have changed since the hello' });
-  }
-
-  /** Replayed entries publish no events. Manual recovery does: it took place offline. */
-  #publishEvents({ events }: AppliedChanges, { atMs, command }: LoggedCommand): void {
-    if (this.#isReady) for (const event of events) this.#context.addEvent(event);
-    else if (command.type === 'recovered') this.#context.addOnce(events, atMs);
   }
 
   #leadershipChanged(leadership: Leadership): void {

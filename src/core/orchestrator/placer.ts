@@ -32,7 +32,14 @@ import { OWN_NODES, PlaceFinder, type Places } from './places.ts';
 import { counted, RankingCache } from './ranking-cache.ts';
 import type { Addition, InstanceRecord, ServiceRecord } from './records.ts';
 import { nameWithOwner, type OrchestratorState } from './state.ts';
+import { StepBudget } from './step-budget.ts';
 import { VolumePlacer } from './volume-placer.ts';
+
+/**
+ * After this many steps, one step does all the rest. A service with more demands than there are
+ * cached rankings would otherwise never be ready.
+ */
+const PREPARING_STEPS_MAX = 64;
 
 export interface PlacementRequest extends NearRequest {
   /** See places.ts. Undefined: any child. */
@@ -58,6 +65,10 @@ export class Placer {
   readonly #counts = new Map<string, Map<string, number>>();
   readonly #places = new PlaceFinder();
   readonly #volumes: VolumePlacer;
+  readonly #budget: StepBudget;
+  #isPreparing = false;
+  /** For how many rounds in a row this service has waited. */
+  #prepared = { service: '', steps: 0 };
   #isRefreshed = false;
   #nowMs = 0;
 
@@ -66,7 +77,9 @@ export class Placer {
     observed: Observations,
     init: { readonly policy: PlacementPolicyName },
     module: ModulePlacer | null = null,
+    budget = new StepBudget(Number.POSITIVE_INFINITY),
   ) {
+    this.#budget = budget;
     this.module = module;
     this.#state = state;
     this.#volumes = new VolumePlacer(state);
@@ -110,12 +123,26 @@ export class Placer {
 
   beginRound(nowMs: number): void {
     this.#nowMs = nowMs;
-    this.#isRefreshed = false;
+    if (!this.#isPreparing) this.#prepared.steps = 0;
+    this.#isRefreshed = this.#isPreparing = false;
     this.#counts.clear();
     this.#rankings.beginRound(nowMs);
     this.#volumes.beginRound();
     this.module?.scores.beginRound();
     this.#near.beginRound(nowMs);
+  }
+
+  /** Whether this round finds no more places: candidates or a ranking need another step. */
+  get isPreparing(): boolean {
+    return this.#isPreparing;
+  }
+
+  #continueLater(service: string): Result<never, readonly RefusalView[]> {
+    const steps = this.#prepared.service === service ? this.#prepared.steps + 1 : 1;
+    this.#prepared = { service, steps };
+    this.#isPreparing = true;
+    this.#budget.continueLater();
+    return refused([]);
   }
 
   /** Adds the services that get their places together with one of these. */
@@ -131,7 +158,11 @@ export class Placer {
     spec: ServiceSpec,
     request: PlacementRequest,
   ): Result<PlacementResult, readonly RefusalView[]> {
-    this.#refresh();
+    if (this.#isPreparing) return refused([]);
+    const { service, steps } = this.#prepared;
+    const isOverdue = service === request.service && steps >= PREPARING_STEPS_MAX;
+    const limit = isOverdue ? Number.POSITIVE_INFINITY : this.#budget.records;
+    if (!this.#refresh(limit)) return this.#continueLater(request.service);
     const near = this.#near.find(spec, request, this.#candidates.all());
     if (!near.ok) return near;
     const { child: place = request.place, distant, distantFromUsers } = near.value;
@@ -152,8 +183,9 @@ export class Placer {
     const counts = POLICIES[demanded.policy].countsInstances
       ? this.#countsOf(request.service)
       : undefined;
-    const alike = counts ? this.#alike(request.service) : '';
-    const found = this.#rankings.best(alike, demanded, counts, exclude);
+    const ranking = this.#rankings.rankingFor(demanded, limit, counts);
+    if (!ranking) return this.#continueLater(request.service);
+    const found = ranking.best(exclude);
     if (!found)
       return refused(this.#rankings.whyNot(demanded.text, { ...demanded.demand, exclude }));
     this.#candidates.give(found.child, { instance: request.instance, demanded }, found.left);
@@ -168,13 +200,16 @@ export class Placer {
     exclude: ReadonlyMap<string, string>,
     among: readonly string[] = [],
   ): Result<PlacementResult, readonly RefusalView[]> {
-    const candidates = [...this.#candidates.all()].filter(
+    const isAnywhere = place === undefined || place === OWN_NODES;
+    const all = isAnywhere
+      ? [...this.#candidates.all()]
+      : [this.#candidates.get(place) ?? []].flat();
+    const candidates = all.filter(
       ({ kind, name }) =>
-        (place === undefined || (place === OWN_NODES ? kind === 'node' : name === place)) &&
-        (among.length === 0 || among.includes(name)),
+        (place !== OWN_NODES || kind === 'node') && (among.length === 0 || among.includes(name)),
     );
     // The module has no say where the place is given: by volumes, a group, or `per-node`.
-    const isOpen = (place ?? OWN_NODES) === OWN_NODES && among.length === 0;
+    const isOpen = isAnywhere && among.length === 0;
     const found =
       this.module && isOpen
         ? this.#chooseByModule(this.module, service, demanded, candidates, exclude)
@@ -266,11 +301,12 @@ export class Placer {
     this.#candidates.assertFresh();
   }
 
-  #refresh(): void {
-    if (this.#isRefreshed) return;
-    this.#isRefreshed = true;
-    this.#candidates.refresh();
+  /** Returns false if more than `limit` children have changed. */
+  #refresh(limit?: number): boolean {
+    if (this.#isRefreshed) return true;
+    this.#isRefreshed = this.#candidates.refresh(limit);
     this.#rankings.forgetOldChanges();
+    return this.#isRefreshed;
   }
 
   #excludedFor(
@@ -309,6 +345,6 @@ function chooseByPolicy(
   candidates: readonly Candidate[],
   exclude: ReadonlyMap<string, string>,
 ): Result<RankedChoice, readonly RefusalView[]> {
-  const found = Ranking.of(demand, policy, candidates).best({ exclude });
+  const found = Ranking.of(demand, policy, candidates).best(exclude);
   return found ? ok(found) : refused(refusalsOf({ ...demand, exclude }, candidates));
 }

@@ -1,6 +1,7 @@
 /** Tells the parts of an orchestrator what an entry of the log has changed. */
 import type { AppliedChanges } from './changes.ts';
 import type { ChildSessions } from './child-sessions.ts';
+import type { LoggedCommand } from './commands.ts';
 import type { OrchestratorContext } from './context.ts';
 import type { LeadershipRole } from './leadership-role.ts';
 import type { TaskSessions } from './task-sessions.ts';
@@ -14,9 +15,24 @@ export interface ChangeReaders {
   readonly resourceRounds: readonly { touch(): void }[];
 }
 
+/** Applying a decision and sending it to its child takes as long as looking at this many records. */
+const RECORDS_PER_DECISION = 8;
+
+/** Replayed entries publish no events. Manual recovery does: it took place offline. */
+export function publishEvents(
+  context: OrchestratorContext,
+  { events }: AppliedChanges,
+  { atMs, command }: LoggedCommand,
+  isNew: boolean,
+): void {
+  if (isNew) for (const event of events) context.addEvent(event);
+  else if (command.type === 'recovered') context.addOnce(events, atMs);
+}
+
 export function publishChanges(readers: ChangeReaders, changes: AppliedChanges): void {
   const { children, context, resourceRounds, role, tasks } = readers;
-  const { feed } = context;
+  const { budget, feed } = context;
+  budget.spend(RECORDS_PER_DECISION * changes.changedInstances.size);
   for (const id of changes.removedInstances) {
     context.observations.forgetInstance(id);
     feed.instanceRemoved(id);

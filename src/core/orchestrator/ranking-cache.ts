@@ -1,11 +1,12 @@
 /**
  * Instances with the same demand share one ranking of the candidates, which is kept between rounds
- * and only takes in what has changed.
+ * and only takes in what has changed. With the policy `spread`, it contains the instances of the
+ * service that used it last. For the next service, only the children of these two are scored again.
  */
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import type { RefusalView } from '../model/views.ts';
-import { type RankedChoice, Ranking } from '../placement/ranking.ts';
+import { Ranking } from '../placement/ranking.ts';
 import type { Candidate, Demand } from '../placement/requirement.ts';
 import { refusalsOf } from '../placement/scoring.ts';
 import type { Candidates } from './candidates.ts';
@@ -20,26 +21,20 @@ interface CachedRanking {
   changes: number;
   /** The counts that the ranking has taken in. */
   counts: InstanceCounts;
+  /** Children that it has to take in before the changes. A new ranking begins with all. */
+  readonly outdated: string[];
   usedMs: number;
 }
 
 const NO_COUNTS: InstanceCounts = new Map();
-
-/** Copying this many candidates takes as long as scoring one. */
-const FORK_ADVANTAGE = 8;
 
 /** A ranking that was not used for this long is deleted. */
 const RANKING_KEPT_MS = 30_000;
 
 export class RankingCache {
   readonly #candidates: Candidates;
-  /**
-   * By demand and policy. Services with a ranking of their own are part of the key. The last used
-   * ranking comes last.
-   */
+  /** By demand and policy. The last used ranking comes last. */
   readonly #rankings = new Map<string, CachedRanking>();
-  /** How many candidates were scored one by one in this round, by `nameWithOwner`. */
-  readonly #spent = new Map<string, number>();
   /** The reasons why no candidate can take a demand, until a candidate changes. */
   readonly #refusals = new Map<
     string,
@@ -63,19 +58,30 @@ export class RankingCache {
 
   beginRound(nowMs: number): void {
     this.#nowMs = nowMs;
-    this.#spent.clear();
   }
 
-  /** `alike`: the `nameWithOwner` of the service. `counts`: only if its policy needs them. */
-  best(
-    alike: string,
-    demanded: PlacementDemand,
-    counts: InstanceCounts | undefined,
-    exclude: ReadonlyMap<string, string>,
-  ): RankedChoice | null {
-    const own = counts && this.#ownRanking(alike, demanded, counts);
-    const ranking = own ?? this.#sharedRanking(demanded);
-    return ranking.best({ counts: own ? undefined : counts, exclude });
+  /**
+   * The ranking for the service with these counts. Null: it had to take in more than `limit`
+   * candidates, and the next call continues.
+   */
+  rankingFor(demanded: PlacementDemand, limit: number, counts = NO_COUNTS): Ranking | null {
+    const ranked = this.#use(demanded);
+    const { changes } = this.#candidates;
+    const { outdated, ranking } = ranked;
+    if (ranked.counts !== counts) {
+      for (const name of ranked.counts.keys()) if (!counts.has(name)) outdated.push(name);
+      for (const [name, count] of counts)
+        if (ranked.counts.get(name) !== count) outdated.push(name);
+      ranked.counts = counts;
+    }
+    const behind = outdated.length + changes.length - ranked.changes;
+    for (let left = Math.min(behind, limit); left > 0; left -= 1) {
+      const child = outdated.pop() ?? must(changes[ranked.changes++], 'a change');
+      const candidate = this.#candidates.get(child);
+      if (candidate) ranking.update(counted(candidate, counts));
+      else ranking.remove(child);
+    }
+    return behind > limit ? null : ranking;
   }
 
   /**
@@ -91,64 +97,21 @@ export class RankingCache {
     this.#candidates.forgetChanges();
   }
 
-  /** For all services with the same demand. It does not count their instances. */
-  #sharedRanking({ text, demand, policy }: PlacementDemand): Ranking {
-    const ranked =
-      this.#rankings.get(text) ?? this.#ranked(Ranking.of(demand, policy, this.#candidates.all()));
-    return this.#upToDate(text, ranked, NO_COUNTS);
-  }
-
-  /**
-   * Services with equal demands share one ranking, and score the children that already run them one
-   * by one. When this has cost as much as a private copy of the ranking, the service gets its own.
-   */
-  #ownRanking(alike: string, demanded: PlacementDemand, counts: InstanceCounts): Ranking | null {
-    const key = `${demanded.text} ${alike}`;
-    const kept = this.#rankings.get(key);
-    const isFar =
-      kept &&
-      FORK_ADVANTAGE * (this.#candidates.changes.length - kept.changes) > this.#candidates.size;
-    if (kept && !isFar) return this.#upToDate(key, kept, counts);
-    this.#rankings.delete(key);
-    const spent = (this.#spent.get(alike) ?? 0) + counts.size;
-    this.#spent.set(alike, spent);
-    if (FORK_ADVANTAGE * spent < this.#candidates.size) return null;
-    return this.#upToDate(key, this.#ranked(this.#sharedRanking(demanded).fork()), counts);
-  }
-
-  #ranked(ranking: Ranking): CachedRanking {
-    return {
-      ranking,
+  #use({ text, demand, policy }: PlacementDemand): CachedRanking {
+    const ranked = this.#rankings.get(text) ?? {
+      ranking: Ranking.of(demand, policy, []),
       changes: this.#candidates.changes.length,
       counts: NO_COUNTS,
-      usedMs: this.#nowMs,
+      outdated: this.#candidates.names(),
+      usedMs: 0,
     };
-  }
-
-  #upToDate(key: string, ranked: CachedRanking, counts: InstanceCounts): Ranking {
-    const { changes } = this.#candidates;
-    if (ranked.counts !== counts) {
-      for (const name of ranked.counts.keys())
-        if (!counts.has(name)) this.#bringUpToDate(ranked.ranking, name, counts);
-      for (const [name, count] of counts)
-        if (ranked.counts.get(name) !== count) this.#bringUpToDate(ranked.ranking, name, counts);
-      ranked.counts = counts;
-    }
-    for (; ranked.changes < changes.length; ranked.changes += 1)
-      this.#bringUpToDate(ranked.ranking, must(changes[ranked.changes], 'a change'), counts);
     ranked.usedMs = this.#nowMs;
-    this.#rankings.delete(key);
-    this.#rankings.set(key, ranked);
+    this.#rankings.delete(text);
+    this.#rankings.set(text, ranked);
     const [oldest] = this.#rankings.keys();
     if (oldest !== undefined && this.#rankings.size > limits.placementRankings)
       this.#rankings.delete(oldest);
-    return ranked.ranking;
-  }
-
-  #bringUpToDate(ranking: Ranking, child: string, counts: InstanceCounts): void {
-    const candidate = this.#candidates.get(child);
-    if (candidate) ranking.update(counted(candidate, counts));
-    else ranking.remove(child);
+    return ranked;
   }
 
   whyNot(key: string, demand: Demand): readonly RefusalView[] {

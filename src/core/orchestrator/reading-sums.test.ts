@@ -4,6 +4,7 @@ import type { Reading } from '../model/readings.ts';
 import type { ReadingSubject } from '../model/readings-view.ts';
 import { ChangeFeed } from './change-feed.ts';
 import { ReadingSums } from './reading-sums.ts';
+import { StepBudget } from './step-budget.ts';
 import { TestOrchestrator, web } from './testing/site.ts';
 
 const GIB = 2 ** 30;
@@ -94,7 +95,10 @@ test('above the limit, a service has its present use but no history', () => {
   site.node('n1');
   const names = ['a', 'b', 'c'];
   for (const name of names) site.request(web({ replicas: 1 }, name));
-  const sums = new ReadingSums({ ...site.core.viewContext(site.nowMs), feed: new ChangeFeed() }, 2);
+  const sums = new ReadingSums(
+    { ...site.core.viewContext(site.nowMs), feed: new ChangeFeed(), budget: new StepBudget() },
+    2,
+  );
   const instances = site.on('n1').map((id) => ({ ...READING, id }));
   sums.reported('n1', { readings: { instances } }, site.nowMs);
   sums.timePassed(site.nowMs);

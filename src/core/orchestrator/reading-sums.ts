@@ -20,6 +20,7 @@ import type { NodeUses } from './node-uses.ts';
 import type { Observations } from './observations.ts';
 import { assignmentOf } from './services.ts';
 import type { OrchestratorState } from './state.ts';
+import type { StepBudget } from './step-budget.ts';
 
 /** Children report at different times. This pause lets one round take in many of them. */
 const ROUND_PAUSE_MS = 3_000;
@@ -29,6 +30,7 @@ export interface ReadingSumsComponents {
   readonly feed: ChangeFeed;
   readonly observations: Observations;
   readonly uses: NodeUses;
+  readonly budget: StepBudget;
 }
 
 /** By name. `all`: the sum of the nodes and clusters. */
@@ -50,6 +52,7 @@ export class ReadingSums {
   };
   #roundMs = 0;
   #hasNews = false;
+  #round: Generator<void, LatestReadings> | null = null;
   /** The same object until the next round. */
   forParent: ChildReadings | undefined;
 
@@ -60,6 +63,7 @@ export class ReadingSums {
     feed.subscribe({
       observationsReset: () => {
         this.#reports.clear();
+        this.#round = null;
         for (const histories of Object.values(this.#histories)) histories.clear();
         this.forParent = undefined;
       },
@@ -90,10 +94,23 @@ export class ReadingSums {
 
   timePassed(nowMs: number): void {
     const isDue = this.#hasNews && Math.abs(nowMs - this.#roundMs) >= ROUND_PAUSE_MS;
-    if (!isDue && minuteOf(nowMs) === minuteOf(this.#roundMs)) return;
-    this.#roundMs = nowMs;
-    this.#hasNews = false;
-    const { all, clusters, services } = this.latest(nowMs);
+    if (this.#round === null && (isDue || minuteOf(nowMs) !== minuteOf(this.#roundMs))) {
+      this.#roundMs = nowMs;
+      this.#hasNews = false;
+      this.#round = this.#addUp(nowMs);
+    }
+    this.continueRound();
+  }
+
+  continueRound(): void {
+    const next = this.#round?.next();
+    if (!next) return;
+    if (next.done) this.#endRound(next.value, this.#roundMs);
+    else this.#components.budget.continueLater();
+  }
+
+  #endRound({ all, clusters, services }: LatestReadings, nowMs: number): void {
+    this.#round = null;
     if (all) this.#record('all', '', all, nowMs);
     for (const [name, reading] of clusters) this.#record('cluster', name, reading, nowMs);
     for (const [key, reading] of services) this.#record('service', key, reading, nowMs);
@@ -106,7 +123,16 @@ export class ReadingSums {
 
   /** Only connected children count. */
   latest(nowMs: number): LatestReadings {
-    const { observations, state, uses } = this.#components;
+    const round = this.#addUp(nowMs);
+    let next = round.next();
+    while (!next.done) next = round.next();
+    return next.value;
+  }
+
+  /** Pauses when it has done the work of one step. */
+  *#addUp(nowMs: number): Generator<void, LatestReadings> {
+    const { budget, observations, state, uses } = this.#components;
+    let records = 0;
     const nodes = new Map<string, Reading>();
     const clusters = new Map<string, Reading>();
     const services = new Map<string, Reading>();
@@ -128,6 +154,10 @@ export class ReadingSums {
         const { child, service = '' } = state.instances.get(one.id) ?? {};
         if (child === name) services.set(service, addReadings(services.get(service), one));
       }
+      records += 1 + (report?.instances.length ?? 0);
+      if (records < budget.records) continue;
+      records = 0;
+      yield;
     }
     if (isComplete) return { all, nodes, clusters, services };
     return { all: undefined, nodes, clusters, services: new Map() };

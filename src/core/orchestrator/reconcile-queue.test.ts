@@ -8,6 +8,7 @@ import { serviceSpecSchema } from '../model/service.ts';
 import { apply } from './apply.ts';
 import { type Command, type Decision, decodeCommand, encodeCommand } from './commands.ts';
 import { OrchestratorContext } from './context.ts';
+import type { OrchestratorEffect } from './contract.ts';
 import { Orchestrator } from './orchestrator.ts';
 import { Placer } from './placer.ts';
 import { ReconcileQueue } from './reconcile-queue.ts';
@@ -40,6 +41,12 @@ class Site {
       data,
       proposal,
     });
+    return this.#proposedBy(effects);
+  }
+
+  #proposedBy(effects: readonly OrchestratorEffect[]): readonly Proposed[] {
+    if (effects.some(({ type }) => type === 'continueWork'))
+      return this.#proposedBy(this.core.step(1_000, { type: 'workContinued' }));
     return effects.flatMap((effect) =>
       effect.type === 'propose' ? [{ data: effect.data, proposal: effect.proposal }] : [],
     );

@@ -1,7 +1,7 @@
 /**
  * The services that have to be reconciled, and their order. reconcile.ts decides what one service
- * needs. A full round places nothing more, so services may have to wait for the next one. Stops are
- * not limited.
+ * needs. A round ends when it is full, or when the budget of its step is spent. So services may have
+ * to wait for the next one.
  */
 
 import { must } from '../base/assert.ts';
@@ -20,14 +20,23 @@ import { isForEachPlace } from './places.ts';
 import { reconcileService } from './reconcile.ts';
 import type { InstanceRecord } from './records.ts';
 import type { OrchestratorState } from './state.ts';
+import type { StepBudget } from './step-budget.ts';
 import { isUpdating } from './update-progress.ts';
 import type { UserContext } from './user-context.ts';
 import { stateOf } from './views.ts';
+
+/**
+ * Each report about an instance leads to a look at all instances of its service. So a large service
+ * that needed no decision pauses, for a time that grows with its size.
+ */
+const LARGE_SERVICE_INSTANCES = 256;
+const PAUSE_MS_PER_INSTANCE = 0.05;
 
 export interface ReconcileQueueComponents {
   readonly state: OrchestratorState;
   readonly observations: Observations;
   readonly feed: ChangeFeed;
+  readonly budget: StepBudget;
   readonly users: UserContext;
   readonly features: Pick<GroupFeatures, 'has'>;
   /** Changes with time. */
@@ -49,6 +58,8 @@ export class ReconcileQueue {
   readonly #forEachPlace = new Set<string>();
   /** Services with an instance that has no place. */
   readonly #waiting = new Set<string>();
+  /** When large services have needed no decision last. */
+  readonly #settledAtMs = new Map<string, number>();
   /** A child may accept an instance that had no place. These are tried again when time passes. */
   #hasCapacityFreed = false;
   /** The reason of each candidate, by instance without a place. */
@@ -83,6 +94,7 @@ export class ReconcileQueue {
     this.#updating.clear();
     this.#forEachPlace.clear();
     this.#waiting.clear();
+    this.#settledAtMs.clear();
     this.#refusals.clear();
     this.#hasCapacityFreed = false;
   }
@@ -93,6 +105,7 @@ export class ReconcileQueue {
     this.#forEachPlace.delete(service);
     this.#waiting.delete(service);
     this.#refusals.delete(waitingPlacesKey(service));
+    this.#settledAtMs.delete(service);
   }
 
   get refusals(): ReadonlyMap<string, readonly RefusalView[]> {
@@ -133,6 +146,7 @@ export class ReconcileQueue {
   next(nowMs: number, unseenLostAfterMs: number): Decision[] {
     const isIdle = this.#dirty.size === 0 && !this.#scores?.due.length;
     if (isIdle || this.#state.epoch === '') return [];
+    const { budget } = this.#components;
     let number = this.#state.nextNumber;
     this.#placer.beginRound(nowMs);
     this.#placer.addPartners(this.#dirty);
@@ -151,6 +165,12 @@ export class ReconcileQueue {
         this.#dirty.delete(key);
         continue;
       }
+      if (this.#isPausing(key, nowMs)) continue;
+      if (budget.isSpent) {
+        budget.continueLater();
+        break;
+      }
+      budget.spend(this.#state.countOf(key));
       this.#waiting.delete(key);
       if (isForEachPlace(must(service.specs.get(service.generation), 'present spec')))
         this.#forEachPlace.add(key);
@@ -170,16 +190,28 @@ export class ReconcileQueue {
         isParentConnected: this.#components.isParentConnected,
         hasFeature: (feature) => this.#components.features.has(feature),
         fitsInPlaceOf: (successor, old) => this.#fitsInPlaceOf(successor, old),
-        isAwaitingScores: () => this.#scores?.isWaiting(key) ?? false,
+        isAwaitingScores: () => this.#isAwaitingScores(key),
         placesOf: (spec) => this.#placer.placesOf(spec),
         waitForQuota: (places) => this.#waitForQuota(key, places),
         problemOf: (instance) => stateOf(instance, viewed).reason,
         placementBudget,
       });
-      if (steps.length < placementBudget) this.#dirty.delete(key);
       for (const step of steps) decisions.push(step);
+      if (this.#placer.isPreparing) break;
+      if (steps.length < placementBudget) this.#dirty.delete(key);
+      if (steps.length === 0 && this.#state.countOf(key) >= LARGE_SERVICE_INSTANCES)
+        this.#settledAtMs.set(key, nowMs);
     }
     return decisions;
+  }
+
+  #isPausing(key: string, nowMs: number): boolean {
+    const agoMs = nowMs - (this.#settledAtMs.get(key) ?? Number.NEGATIVE_INFINITY);
+    return agoMs >= 0 && agoMs < PAUSE_MS_PER_INSTANCE * this.#state.countOf(key);
+  }
+
+  #isAwaitingScores(key: string): boolean {
+    return this.#placer.isPreparing || (this.#scores?.isWaiting(key) ?? false);
   }
 
   /** Runs a trial round. Services stay in the queue only if there is something to decide. */
@@ -219,7 +251,7 @@ export class ReconcileQueue {
       this.#refusals.delete(request.instance);
       return found.value;
     }
-    if (this.#scores?.isWaiting(service)) return null;
+    if (this.#isAwaitingScores(service)) return null;
     this.#waiting.add(service);
     if (this.#sameRefusals(found.error, this.#refusals.get(request.instance))) return null;
     this.#refusals.set(request.instance, found.error);

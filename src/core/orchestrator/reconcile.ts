@@ -54,9 +54,11 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   forgetStopped(plan);
   endWaiting(plan);
   if (service.deleting) {
-    for (const instance of plan.kept)
+    for (const instance of plan.kept) {
+      if (plan.isFull) break;
       if (service.isWithdrawn) plan.withdraw(instance, service.isUnused ? 'idle' : 'migrating');
       else plan.stop(instance, 'deleting');
+    }
     return plan.decisions;
   }
   markLost(plan);
@@ -77,8 +79,10 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   return plan.decisions;
 }
 
-function forgetStopped({ context, decisions, service }: ServicePlan): void {
+function forgetStopped(plan: ServicePlan): void {
+  const { context, decisions, service } = plan;
   for (const instance of context.state.instancesOf(service.key)) {
+    if (plan.isFull) return;
     if (instance.leaving !== null && context.observations.isGone(instance))
       decisions.push({ do: 'forget', instance: instance.id });
   }
@@ -142,9 +146,10 @@ function unplaceRefused(plan: ServicePlan): void {
   for (const instance of plan.kept) {
     if (instance.child === null || !plan.isHere(instance)) continue;
     const report = observations.reportOf(instance);
+    if (report?.state !== 'REFUSED') continue;
     // With a newer assignment, the child has been asked again.
     const { version = 0 } = observations.children.get(instance.child) ?? {};
-    if (report?.state !== 'REFUSED' || version < assignedVersion(instance)) continue;
+    if (version < assignedVersion(instance)) continue;
     observations.refused(instance, instance.child, report.reason, nowMs);
     plan.decisions.push({ do: 'unplace', instance: instance.id });
     plan.unplaced.add(instance.id);
@@ -218,11 +223,13 @@ function matchCount(plan: ServicePlan): void {
   )
     plan.create(plan.lostWithoutSuccessor(), { addition: plan.service.awaited });
   if (have <= wanted) return;
+  const countedSet = new Set(counted);
   const surplus = plan
     .byUsefulness()
-    .filter((one) => counted.includes(one))
+    .filter((one) => countedSet.has(one))
     .slice(wanted);
   for (const instance of surplus) {
+    if (plan.isFull) return;
     plan.withdraw(instance, 'scaling');
     const successor = plan.successors.get(instance.id);
     if (successor) plan.stop(successor, 'surplus');

@@ -34,7 +34,7 @@ export interface ReconcileContext {
   readonly findPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
   /** The same, but nothing waits for the place. */
   readonly tryPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
-  /** Whether the service gets no place until the policy module has answered. */
+  /** Whether the service gets no place yet: the policy module or a ranking has to score. */
   readonly isAwaitingScores: () => boolean;
   /** Whether the successor would fit if the old instance were stopped. */
   readonly fitsInPlaceOf: (successor: InstanceRecord, old: InstanceRecord) => boolean;
@@ -238,8 +238,13 @@ export class ServicePlan {
     return member !== undefined && !mayHaveWork(member);
   }
 
+  /** R5. */
+  get isFull(): boolean {
+    return this.decisions.length >= this.context.placementBudget;
+  }
+
   get mayPlaceMore(): boolean {
-    return this.decisions.length < this.context.placementBudget && !this.context.isAwaitingScores();
+    return !this.isFull && !this.context.isAwaitingScores();
   }
 
   create(

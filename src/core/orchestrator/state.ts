@@ -123,9 +123,16 @@ export class OrchestratorState {
 
   /** How many instances the service lacks. Instances that are stopping still count. */
   missingOf(serviceKey: string): number {
-    return (
-      (this.services.get(serviceKey)?.replicas ?? 0) - (this.#byService.get(serviceKey)?.size ?? 0)
-    );
+    return (this.services.get(serviceKey)?.replicas ?? 0) - this.countOf(serviceKey);
+  }
+
+  countOf(serviceKey: string): number {
+    return this.#byService.get(serviceKey)?.size ?? 0;
+  }
+
+  /** Also those that are stopping. */
+  successorsOf(id: string): InstanceRecord[] {
+    return [...(this.#successors.get(id) ?? [])].flatMap((one) => this.instances.get(one) ?? []);
   }
 
   /** All instances of what the user knows as one service. The policy `spread` spreads these. */
@@ -153,11 +160,7 @@ export class OrchestratorState {
 
   /** The instance that replaces this one, if there is any. */
   successorOf(id: string): InstanceRecord | null {
-    for (const successorId of this.#successors.get(id) ?? []) {
-      const successor = this.instances.get(successorId);
-      if (successor?.leaving === null) return successor;
-    }
-    return null;
+    return this.successorsOf(id).find(({ leaving }) => leaving === null) ?? null;
   }
 
   /**

@@ -151,8 +151,10 @@ export class TaskRounds implements Rounds {
   }
 
   #runsToPlace(known: readonly TaskChild[]): TaskStep[] {
-    const { areChildrenKnown, state } = this.#context;
-    const isKnown = areChildrenKnown && known.every(({ summary }) => !summary.isIncomplete);
+    const { state } = this.#context;
+    if (state.tasks.unplaced.size === 0) return [];
+    const isKnown =
+      this.#context.areChildrenKnown && known.every(({ summary }) => !summary.isIncomplete);
     const runs = isKnown ? [...state.tasks.unplaced] : [];
     return runs.map((run) => ({
       do: 'place',

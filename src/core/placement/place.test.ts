@@ -296,35 +296,27 @@ describe('a ranking', () => {
         world,
         requirement,
         policy,
-        fc.boolean(),
         fc.array(step, { maxLength: 12 }),
-        (all, wanted, policy, own, steps) => {
+        (all, wanted, policy, steps) => {
           const now = new Map(all.map(({ candidate }) => [candidate.name, candidate]));
-          const counts = new Map(
-            all.map(({ candidate }) => [candidate.name, candidate.instancesOfService]),
-          );
-          const ranked = (candidate: Candidate) =>
-            own ? candidate : { ...candidate, instancesOfService: 0 };
           const ranking = Ranking.of(
             demandOf({ ...wanted, exclude: new Map() }),
             policy,
-            [...now.values()].map(ranked),
+            now.values(),
           );
           const take = (candidate: Candidate) => {
             now.set(candidate.name, candidate);
-            counts.set(candidate.name, candidate.instancesOfService);
-            ranking.update(ranked(candidate));
+            ranking.update(candidate);
           };
           for (const { changed, removed, excluded } of steps) {
             if (changed) take(changed[1](`c${changed[0]}`).candidate);
             if (removed !== null) {
               now.delete(`c${removed}`);
-              counts.delete(`c${removed}`);
               ranking.remove(`c${removed}`);
             }
             const exclude = new Map(excluded.map((at) => [`c${at}`, 'refused']));
             const expected = place({ ...wanted, exclude }, [...now.values()], policy);
-            const best = ranking.best({ counts: own ? undefined : counts, exclude });
+            const best = ranking.best(exclude);
             expect(best && { child: best.child, seen: best.facts }).toEqual(
               expected.ok ? { child: expected.value.child, seen: expected.value.seen } : null,
             );

@@ -8,7 +8,6 @@
  *      the others.
  *  K3. The heap contains each candidate that fits once.
  */
-import { assert } from '../base/assert.ts';
 import { Heap } from '../base/heap.ts';
 import { limits } from '../base/limits.ts';
 import { reserve } from '../capacity/reserve.ts';
@@ -20,16 +19,7 @@ import { POLICIES } from './policies.ts';
 import type { Candidate, Demand } from './requirement.ts';
 import { before, type ScoredCandidate, scoreCandidate, seenOf } from './scoring.ts';
 
-const NONE: ReadonlyMap<string, number> = new Map();
 const NOBODY: ReadonlyMap<string, string> = new Map();
-
-/** What differs between two instances with the same demand. */
-export interface RankingRequest {
-  /** The number of instances of the service on each child. Missing if the ranking contains it. */
-  readonly counts?: ReadonlyMap<string, number> | undefined;
-  /** As in `Requirement.exclude`. */
-  readonly exclude?: ReadonlyMap<string, string> | undefined;
-}
 
 export interface RankedChoice {
   readonly child: string;
@@ -70,14 +60,6 @@ export class Ranking {
     this.#heap = new Heap(scored, (a, b) => before(demand, POLICIES[policy], a, b));
   }
 
-  /** A copy that changes independently. */
-  fork(): Ranking {
-    const entries = new Map<string, ScoredCandidate | RejectionReason>();
-    for (const [name, entry] of this.#entries)
-      entries.set(name, typeof entry === 'string' ? entry : { ...entry });
-    return new Ranking(this.#demand, this.#policy, entries);
-  }
-
   /** The candidate is new or has changed. */
   update(candidate: Candidate): void {
     const { name } = candidate;
@@ -100,9 +82,9 @@ export class Ranking {
     else this.#heap.remove(entry);
   }
 
-  /** The best candidate. Null if none fits. */
-  best({ counts = NONE, exclude = NOBODY }: RankingRequest = {}): RankedChoice | null {
-    return this.choiceOf(this.#top(counts, exclude), exclude);
+  /** The best candidate. Null if none fits. `exclude`: as in `Requirement.exclude`. */
+  best(exclude = NOBODY): RankedChoice | null {
+    return this.choiceOf(this.#top(exclude), exclude);
   }
 
   /** All candidates that fit, the best first. */
@@ -131,34 +113,14 @@ export class Ranking {
     return { child: candidate.name, facts, left };
   }
 
-  /**
-   * The best candidates. Those in `counts` have another score than in the heap, so they are scored
-   * here.
-   */
-  #top(
-    counts: ReadonlyMap<string, number>,
-    exclude: ReadonlyMap<string, string>,
-  ): ScoredCandidate[] {
+  #top(exclude: ReadonlyMap<string, string>): ScoredCandidate[] {
     const found: ScoredCandidate[] = [];
     for (const item of this.#heap.inOrder()) {
-      const { name } = item.candidate;
-      if (counts.has(name) || exclude.has(name)) continue;
+      if (exclude.has(item.candidate.name)) continue;
       found.push(item);
       if (found.length === limits.decisionCandidates) break;
     }
-    if (counts.size === 0) return found;
-    const policy = POLICIES[this.#policy];
-    for (const [name, instancesOfService] of counts) {
-      const entry = this.#entries.get(name);
-      if (entry === undefined || typeof entry === 'string' || exclude.has(name)) continue;
-      const candidate = { ...entry.candidate, instancesOfService };
-      const scored = scoreCandidate(this.#demand, candidate, policy);
-      assert(typeof scored !== 'string', `${name} still fits`);
-      found.push(scored);
-    }
-    return found
-      .sort((a, b) => (before(this.#demand, policy, a, b) ? -1 : 1))
-      .slice(0, limits.decisionCandidates);
+    return found;
   }
 
   #fittingOf(names: ReadonlyMap<string, string>): number {

@@ -13,8 +13,8 @@ import {
   SECRET_HASH,
 } from '../node-machine.ts';
 import { NodeWorld } from '../node-world.ts';
-import { SNAPSHOT_PART_LENGTH } from '../restored-state.ts';
 import type { Host } from '../runtime.ts';
+import { shortStepsOf } from '../short-steps.ts';
 import { machineName } from '../uplink-network.ts';
 import { SimulatedUsers } from '../users.ts';
 import { DeploymentCheckers } from './deployment-checkers.ts';
@@ -185,7 +185,7 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
         policy: pick(this.random, ['spread', 'first-fit', 'least-loaded', 'best-fit']),
         hasPolicyModule: this.knobs.hasPolicyModule,
         entriesPerSnapshot: this.knobs.entriesPerSnapshot,
-        snapshotPartLength: SNAPSHOT_PART_LENGTH,
+        ...shortStepsOf(this.knobs.seed),
         hash: sha256,
         positionOf: (network) => this.users.positionOf(network),
       },

@@ -210,6 +210,9 @@ export class CoreProcess implements ParentEnd {
       case 'restartUplink':
         this.#parent?.reopen();
         return;
+      case 'continueWork':
+        this.take({ type: 'workContinued' });
+        return;
       case 'continueSnapshot':
         this.take({ type: 'snapshotContinued' });
         return;

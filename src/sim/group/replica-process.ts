@@ -28,7 +28,7 @@ import type { Suspender } from '../kernel/suspender.ts';
 import { newAgent } from '../node-machine.ts';
 import { observedLog } from '../observed-log.ts';
 import { simulatedPolicyModule } from '../policy-module.ts';
-import { SNAPSHOT_PART_LENGTH } from '../restored-state.ts';
+import { shortStepsOf } from '../short-steps.ts';
 import { Gateway } from './gateway.ts';
 import type { GroupReplicaMachine } from './replica-machine.ts';
 
@@ -142,7 +142,7 @@ export class ReplicaProcess {
       policy: knobs.policy,
       hasPolicyModule: knobs.hasPolicyModule,
       entriesPerSnapshot: knobs.entriesPerSnapshot,
-      snapshotPartLength: SNAPSHOT_PART_LENGTH,
+      ...shortStepsOf(knobs.seed),
       hash: sha256,
       leading: knobs.leadership,
       replica: { id, name, url: this.machine.self.url, publicKeyFingerprint: name },

@@ -101,6 +101,7 @@ export class TestOrchestrator {
     if (effect.type === 'sendToChild' && effect.message.type === 'desired')
       this.saidToChildren.push(effect.message);
     if (effect.type === 'sendToParent') this.saidToParent.push(effect.message);
+    if (effect.type === 'continueWork') inputs.push({ type: 'workContinued' });
     if (effect.type === 'continueSnapshot') inputs.push({ type: 'snapshotContinued' });
     if (effect.type === 'compact') this.snapshot = effect.parts.join('');
     if (effect.type === 'sendToChild' && effect.message.type === 'desired')

@@ -1,7 +1,7 @@
 /**
- * Lets an orchestrator take a snapshot in many short steps (ADR 0045). Between them the process
- * reads heartbeats and requests. Committed entries wait meanwhile, because the core would complete
- * the snapshot in one long step before it applies an entry (SN1).
+ * Lets an orchestrator do long work in many short steps (ADR 0045). Between them the process reads
+ * heartbeats and requests. During a snapshot, committed entries wait, because the core would
+ * complete the snapshot in one long step before it applies an entry (SN1).
  *
  * Invariants:
  *  SN2. The core receives the inputs of the log in their order. Only entries wait: a change of the
@@ -12,7 +12,7 @@ import type { OrchestratorEffect, OrchestratorInput } from '../core/orchestrator
 import type { Clock } from '../ports/clock.ts';
 import type { Log, LogEntry } from '../ports/log.ts';
 
-export interface SnapshotPacerComponents {
+export interface StepPacerComponents {
   readonly clock: Pick<Clock, 'startTimer'>;
   readonly log: Pick<Log, 'compact'>;
   /** Gives an input to the core. */
@@ -21,20 +21,21 @@ export interface SnapshotPacerComponents {
   readonly onFailure: (error: Error) => void;
 }
 
-/** Between two parts. No timer of Node is shorter. */
+/** Between two parts of a snapshot. In simulation, faults happen in this time. */
 const PAUSE_MS = 1;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-export class SnapshotPacer {
-  readonly #components: SnapshotPacerComponents;
+export class StepPacer {
+  readonly #components: StepPacerComponents;
   readonly #waiting: LogEntry[] = [];
   /** Not null while the core has an unfinished snapshot. */
   #cancelPart: (() => void) | null = null;
   #cancelEncoding: (() => void) | null = null;
+  #cancelWork: (() => void) | null = null;
 
-  constructor(components: SnapshotPacerComponents) {
+  constructor(components: StepPacerComponents) {
     this.#components = components;
   }
 
@@ -46,12 +47,30 @@ export class SnapshotPacer {
   /** SN2: for all other inputs of the log. */
   takeAfterEntries(input: OrchestratorInput): void {
     this.#apply(0);
-    if (input.type === 'snapshotRestored') this.close();
+    if (input.type === 'snapshotRestored') this.#giveUpSnapshot();
     this.#components.take(input);
   }
 
-  /** Carries out the effect `continueSnapshot`. */
-  continueLater(): void {
+  /** Ignores effects of other types. */
+  carryOut(effect: OrchestratorEffect): void {
+    if (effect.type === 'continueWork') this.#continueWork();
+    else if (effect.type === 'continueSnapshot') this.#continueSnapshot();
+    else if (effect.type === 'compact') this.#compact(effect.parts, effect.index);
+  }
+
+  close(): void {
+    this.#cancelWork?.();
+    this.#giveUpSnapshot();
+  }
+
+  #continueWork(): void {
+    this.#cancelWork ??= this.#components.clock.startTimer(0, () => {
+      this.#cancelWork = null;
+      this.#components.take({ type: 'workContinued' });
+    });
+  }
+
+  #continueSnapshot(): void {
     this.#cancelPart?.();
     this.#cancelPart = this.#components.clock.startTimer(PAUSE_MS, () => {
       this.#cancelPart = null;
@@ -61,20 +80,21 @@ export class SnapshotPacer {
   }
 
   /** Encodes one part at a time. A newer snapshot replaces this one if it is not complete. */
-  compact({ parts, index }: Extract<OrchestratorEffect, { type: 'compact' }>): void {
+  #compact(parts: readonly string[], index: number): void {
     const { clock, log, onFailure } = this.#components;
-    this.close();
+    this.#giveUpSnapshot();
     const encoded: Uint8Array[] = [];
     const encodeNext = (): void => {
       encoded.push(encoder.encode(parts[encoded.length]));
-      if (encoded.length < parts.length) this.#cancelEncoding = clock.startTimer(PAUSE_MS, encodeNext);
+      if (encoded.length < parts.length)
+        this.#cancelEncoding = clock.startTimer(PAUSE_MS, encodeNext);
       else log.compact(concatenate(encoded), index).catch(onFailure);
     };
     encodeNext();
   }
 
-  /** Gives up the snapshot. The log still has all entries since the one before. */
-  close(): void {
+  /** The log still has all entries since the snapshot before. */
+  #giveUpSnapshot(): void {
     this.#cancelPart?.();
     this.#cancelEncoding?.();
     this.#cancelPart = this.#cancelEncoding = null;
