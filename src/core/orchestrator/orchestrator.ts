@@ -26,7 +26,6 @@
  */
 
 import { unreachable } from '../base/assert.ts';
-import { withFeatures } from '../model/features.ts';
 import type { Leadership } from '../model/leadership.ts';
 import type { DesiredMessage } from '../model/messages.ts';
 import type { PeerReport } from '../model/peer-report.ts';
@@ -337,8 +336,7 @@ export class Orchestrator {
   }
 
   #leadershipChanged(leadership: Leadership): void {
-    const { init, nowMs, state } = this.#context;
-    const before = this.#context.leadership;
+    const { leadership: before, nowMs } = this.#context;
     this.#context.leadership = leadership;
     this.#isReady = true;
     this.#isInformed ||= leadership.leader !== null || leadership.leads;
@@ -349,11 +347,7 @@ export class Orchestrator {
     this.#role.leadershipChanged(before);
     if (before.leads || !leadership.leads) return;
     this.#rounds.leadTaken(this.#hasFollowed);
-    if (state.epoch === '')
-      this.#proposals.propose({ type: 'initialise', epoch: init.epoch, name: init.name });
-    const software = withFeatures(init.software);
-    if (init.replica && state.replicas.size === 0)
-      this.#proposals.propose({ type: 'foundGroup', replica: { ...init.replica, software } });
+    this.#proposals.proposeFounding();
     this.#context.reconcileAll();
     this.#proposals.proposeFromParent(this.#parent);
   }

@@ -7,7 +7,13 @@ import { type AuditFacts, senderOfJoin } from '../audit/apply-audited.ts';
 import { must } from '../base/assert.ts';
 import { isEqual } from '../base/equal.ts';
 import type { Sender } from '../model/audit.ts';
-import { type Feature, featuresForRequest, hasFeature, ownFeatures } from '../model/features.ts';
+import {
+  type Feature,
+  featuresForRequest,
+  hasFeature,
+  ownFeatures,
+  withFeatures,
+} from '../model/features.ts';
 import type { RequestAnswer } from './changes.ts';
 import { type Command, encodeCommand } from './commands.ts';
 import type { OrchestratorContext } from './context.ts';
@@ -42,6 +48,16 @@ export class ProposalTracker {
     const data = encodeCommand({ atMs: this.#context.nowMs, command });
     this.#context.emit({ type: 'propose', proposal, data });
     return proposal;
+  }
+
+  /** The first entries of a new log. */
+  proposeFounding(): void {
+    const { init, state } = this.#context;
+    if (state.epoch === '')
+      this.propose({ type: 'initialise', epoch: init.epoch, name: init.name });
+    const software = withFeatures(init.software);
+    if (init.replica && state.replicas.size === 0)
+      this.propose({ type: 'foundGroup', replica: { ...init.replica, software } });
   }
 
   proposeRequest({ idempotencyKey, request, sender, ticket }: ReceivedRequest): void {
