@@ -20,6 +20,7 @@ import type { DebugOrder } from '../core/model/debug.ts';
 import type { ErrorCode } from '../core/model/errors.ts';
 import type { Formation, FormationProblem, FoundRequest } from '../core/model/formation.ts';
 import type {
+  Endorsement,
   IssuedCertificates,
   JoinResponse,
   RenewResponse,
@@ -152,7 +153,9 @@ export type ApiLimits = Pick<
 export interface ApiComponents {
   readonly backend: Backend;
   readonly clock: Clock;
-  readonly mintToken: () => MintedToken | Promise<MintedToken>;
+  readonly mintToken: (idPrefix: string) => MintedToken | Promise<MintedToken>;
+  /** In a cluster: they lead from its CA to those of the levels above. */
+  readonly endorsements?: () => Endorsement[] | undefined;
   /** undefined: there are no routes for joining. */
   readonly admission?: JoinService | undefined;
   /** undefined: there are no routes for free nodes. */

@@ -72,7 +72,8 @@ export class OrchestratorApi implements Subsystem {
     const onDefect = (error: unknown, where: string) => this.#logDefect(error, where);
     const api = await createApi({
       ...{ backend: this.#backend, clock, defect: onDefect },
-      mintToken: () => makeToken(certificateFingerprint(identity.caPem)),
+      mintToken: (idPrefix) => makeToken(certificateFingerprint(identity.caPem), idPrefix),
+      endorsements: () => this.#components.parent.endorsements,
       admission: createChildJoinService(this.#components, this.#init),
       formations: createFormationService(this.#components, this.#init),
       replicas: createReplicaJoinService(this.#components, this.#init),

@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream';
 import type { Tunnel } from '../adapters/streams/tunnel.ts';
 import { openText, publicKeyOf } from '../adapters/tls/child-sealer.ts';
 import { CodedError } from '../core/model/errors.ts';
+import type { Endorsement } from '../core/model/join.ts';
 import type { DesiredMessage } from '../core/model/messages.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import type { OrchestratorDriver } from '../drivers/orchestrator-driver.ts';
@@ -14,6 +15,7 @@ import { SealingUplink } from '../drivers/sealing-uplink.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { Store } from '../ports/store.ts';
+import type { ClusterEndorsements } from './cluster-endorsements.ts';
 import { type ClusterListener, observeHomeLink } from './cluster-listener.ts';
 import { openMembership, type ParentMembership } from './membership.ts';
 import { readProfile } from './profile.ts';
@@ -24,7 +26,7 @@ export interface ParentConnectionComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly store: Store;
-  readonly identity: Pick<ReplicaIdentity, 'cipher'>;
+  readonly identity: Pick<ReplicaIdentity, 'caPem' | 'cipher'>;
   readonly core: Pick<Orchestrator, 'state'>;
   readonly driver: Pick<OrchestratorDriver, 'setParent'>;
   /** For a formed cluster. */
@@ -35,6 +37,7 @@ export class ParentConnection implements Subsystem {
   readonly #components: ParentConnectionComponents;
   readonly #name: string;
   #membership: ParentMembership | null = null;
+  #endorsements: ClusterEndorsements | null = null;
 
   /** `name`: the name of the orchestrator. */
   constructor(components: ParentConnectionComponents, name: string) {
@@ -45,6 +48,11 @@ export class ParentConnection implements Subsystem {
   /** Null without a parent, or while this replica does not hold the identity. */
   get url(): string | null {
     return this.#membership?.parentUrl() ?? null;
+  }
+
+  /** Undefined when `url` is null. */
+  get endorsements(): Endorsement[] | undefined {
+    return this.#endorsements?.list();
   }
 
   /** Whether the orchestrator has a parent, but this replica does not hold the identity. */
@@ -65,6 +73,14 @@ export class ParentConnection implements Subsystem {
       reseal: (message) => this.#reseal(message, keyPem),
     });
     driver.setParent({ ...link, uplink: observeHomeLink(uplink, this.#components.cluster) });
+    await this.#startEndorsements(this.#membership);
+  }
+
+  async #startEndorsements(membership: ParentMembership): Promise<void> {
+    const { clock, identity, store } = this.#components;
+    const { ClusterEndorsements } = await import('./cluster-endorsements.ts');
+    this.#endorsements = new ClusterEndorsements({ clock, membership, store }, identity.caPem);
+    await this.#endorsements.start();
   }
 
   /** Seals the secrets of a message from the parent to the key of the voters. */
@@ -106,6 +122,7 @@ export class ParentConnection implements Subsystem {
   }
 
   stop(): void {
+    this.#endorsements?.stop();
     this.#membership?.close();
   }
 }

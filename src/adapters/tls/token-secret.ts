@@ -10,8 +10,8 @@ export interface GeneratedToken {
   readonly secretHash: string;
 }
 
-export function makeToken(caFingerprint: string): GeneratedToken {
-  const id = randomBytes(5).toString('hex');
+export function makeToken(caFingerprint: string, idPrefix = ''): GeneratedToken {
+  const id = `${idPrefix}${randomBytes(5).toString('hex')}`;
   const secret = randomBytes(32).toString('base64url');
   return {
     text: formatToken({ caFingerprint, id: id as TokenId, secret }),

@@ -24,7 +24,11 @@ export function joiningRoutes(api: Api, context: RouteContext, admission: JoinSe
       },
       config: { access: 'stranger' },
     },
-    () => ({ caPem: admission.caPem, nowMs: context.clock.nowMs() }),
+    () => ({
+      caPem: admission.caPem,
+      nowMs: context.clock.nowMs(),
+      endorsements: context.endorsements?.(),
+    }),
   );
 
   api.post(

@@ -7,6 +7,7 @@ import { isAllowed, ownUserOf, type Principal } from '../../core/access/principa
 import { formatDuration } from '../../core/base/duration.ts';
 import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { USER_TOKEN_PREFIX } from '../../core/model/token.ts';
 import { type Api, type RouteContext, submit } from '../context.ts';
 import { invalid } from '../errors.ts';
 import {
@@ -55,7 +56,8 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
       config: { permission: 'any', errors: ['conflict', 'limit_reached', 'not_found'] },
     },
     async (request) => {
-      const { id, secretHash, text } = await context.mintToken();
+      const idPrefix = request.body.role === 'user' ? USER_TOKEN_PREFIX : '';
+      const { id, secretHash, text } = await context.mintToken(idPrefix);
       const terms = termsOf(request.principal, request.body, context.clock.nowMs());
       const write = { type: 'createToken', id, secretHash, ...terms } as const;
       const outcome = await submit(request, write);

@@ -2,7 +2,6 @@
  * One request to one replica of an orchestrator, and its answer: over TLS 1.3, with a pinned CA, a
  * size limit and timeouts. It uses `node:https`, because `fetch` takes 20 MB and 40 ms more.
  */
-import { createHash, X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request as httpsRequest } from 'node:https';
 import type { Socket } from 'node:net';
@@ -11,14 +10,7 @@ import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { parseToken } from '../../core/model/token.ts';
 import { Exit } from '../exit-codes.ts';
-import {
-  connectionFailure,
-  Failure,
-  isRecord,
-  notTendril,
-  refusal,
-  StreamBroken,
-} from './failures.ts';
+import { connectionFailure, Failure, notTendril, refusal, StreamBroken } from './failures.ts';
 import type { AdoptSocket } from './web-socket.ts';
 
 export interface RequestOptions {
@@ -185,8 +177,9 @@ export class Exchange {
         await this.#send(agent, server, request, timeouts),
       );
       const answer = await this.#readJson(server, response);
-      const caPem = isRecord(answer) && typeof answer.caPem === 'string' ? answer.caPem : '';
-      if (fingerprintOf(caPem) !== token.value.caFingerprint)
+      const { caOfToken } = await import('./ca-of-token.ts');
+      const caPem = caOfToken(this.#trust.token, token.value.caFingerprint, answer);
+      if (caPem === null)
         throw new Failure('unsent', new CodedError('wrong_ca', this.describe(server)));
       return caPem;
     } finally {
@@ -288,12 +281,4 @@ function onceConnected(socket: Socket, isReused: boolean, listener: () => void):
   if (!isReused) socket.on('error', () => undefined);
   if (socket.connecting || !isReused) socket.once('secureConnect', listener);
   else listener();
-}
-
-function fingerprintOf(caPem: string): string | null {
-  try {
-    return createHash('sha256').update(new X509Certificate(caPem).raw).digest('hex');
-  } catch {
-    return null;
-  }
 }

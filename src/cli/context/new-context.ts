@@ -1,6 +1,7 @@
 /** Makes the context for `tendril context add`. */
 import { CodedError } from '../../core/model/errors.ts';
 import { caResponseSchema } from '../../core/model/join.ts';
+import { isTokenOfUser } from '../../core/model/token.ts';
 import { accept } from '../api/accept.ts';
 import { ApiClient } from '../api/api-client.ts';
 import { inCluster } from '../api/in-cluster.ts';
@@ -36,7 +37,10 @@ export async function newContext(
   const servers = group?.replicas.map(({ url }) => url) ?? [];
   const [server] = servers;
   if (server !== undefined && (await answers(shell, { server, servers, caPem: ownCa }))) {
-    const { token } = await client.createToken({ role: isViewer ? 'viewer' : 'admin' });
+    const { token } =
+      isTokenOfUser(target.token) && !isViewer
+        ? target
+        : await client.createToken({ role: isViewer ? 'viewer' : 'admin' });
     return { name, server, servers, token, caPem: ownCa };
   }
   const { token } = isViewer

@@ -7,6 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { NAMESPACE_HINT, NAMESPACE_PATTERN } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { isTokenOfUser } from '../../core/model/token.ts';
 import type { Shell } from '../shell.ts';
 import { CLUSTER_PATH_HINT, type ClusterPath, isClusterPath } from './cluster-path.ts';
 import { type Context, configPath, loadConfig } from './config-file.ts';
@@ -67,6 +68,10 @@ export async function chooseTarget(
   const code = server === undefined ? 'invalid_config' : 'invalid_request';
   const checked = (text: string) => checkServer(text, origin, code);
   const ofContext = server === undefined ? checkCluster(context?.cluster) : [];
+  const chosenToken = token ?? context?.token ?? '';
+  // The other server may be a cluster with a CA of its own.
+  const mayBeCluster = server !== undefined && isTokenOfUser(chosenToken);
+  const knownCa = mayBeCluster ? null : (context?.caPem ?? null);
   return {
     origin,
     server: checked(chosenServer),
@@ -74,8 +79,8 @@ export async function chooseTarget(
       context: context?.name,
       servers: context?.servers?.map(checked),
     }),
-    token: token ?? context?.token ?? '',
-    caPem: ca !== undefined ? await readCa(shell.cwd, ca) : (context?.caPem ?? null),
+    token: chosenToken,
+    caPem: ca !== undefined ? await readCa(shell.cwd, ca) : knownCa,
     cluster: [...ofContext, ...cluster],
     contextLevels: ofContext.length,
     namespace: checkNamespace(

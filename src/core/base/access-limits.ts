@@ -16,4 +16,6 @@ export const accessLimits = {
   userTokenLifeMs: 365 * 86_400_000,
   /** Addresses that are remembered for one token. Protects the memory of the API. */
   tokenAddresses: 4,
+  /** Levels between a cluster and the CA in a token. Protects the command line from a server. */
+  endorsements: 32,
 } as const;

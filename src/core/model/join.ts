@@ -21,7 +21,20 @@ const pem = z
 /** The largest time of a `Date`. */
 const timeMs = z.number().check(z.minimum(0), z.maximum(8.64e15));
 
-export const caResponseSchema = z.object({ caPem: pem, nowMs: timeMs });
+/** See formats/endorsements.ts. */
+const endorsementSchema = z.object({
+  parentCaPem: pem,
+  certificatePem: pem,
+  signature: z.string().check(z.maxLength(limits.pemBytes)),
+});
+export type Endorsement = z.output<typeof endorsementSchema>;
+
+export const caResponseSchema = z.object({
+  caPem: pem,
+  nowMs: timeMs,
+  /** From a cluster: one for each level above it. */
+  endorsements: z.optional(z.array(endorsementSchema).check(z.maxLength(limits.endorsements))),
+});
 
 export const joinRequestSchema = z.object({
   token: z.string().check(z.maxLength(256)),

@@ -41,6 +41,15 @@ export function formatToken(token: Token): string {
   return text;
 }
 
+/** The id of a user's token begins with it. Other ids consist of hex digits. */
+export const USER_TOKEN_PREFIX = 'u';
+
+/** Whether the token belongs to a user. Only such a token is valid in the clusters below too. */
+export function isTokenOfUser(text: string): boolean {
+  const token = parseToken(text);
+  return token.ok && token.value.id.startsWith(USER_TOKEN_PREFIX);
+}
+
 export function hasExpired(token: { readonly expiresAtMs: number | null }, nowMs: number): boolean {
   return token.expiresAtMs !== null && nowMs >= token.expiresAtMs;
 }
