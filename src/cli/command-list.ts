@@ -21,6 +21,7 @@ export const GROUPS = [
   'Inspect:',
   'Change:',
   'Nodes and clusters:',
+  'Users and tokens:',
   'Recovery and certificates:',
   'Command line:',
 ] as const;
@@ -227,8 +228,20 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/quota.ts'),
   },
   {
+    name: 'user',
+    group: 'Users and tokens:',
+    summary: 'create, list and delete users; grant and revoke roles',
+    load: () => import('./commands/user.ts'),
+  },
+  {
+    name: 'whoami',
+    group: 'Users and tokens:',
+    summary: 'show your name, roles and permissions',
+    load: () => import('./commands/whoami.ts'),
+  },
+  {
     name: 'token',
-    group: 'Nodes and clusters:',
+    group: 'Users and tokens:',
     summary: 'create, list and revoke tokens',
     load: () => import('./commands/token.ts'),
   },

@@ -140,9 +140,9 @@ describe('tables', () => {
     );
     expect(await ok('token list')).toBe(
       [
-        'ID     ROLE     USES LEFT   EXPIRES   AGE',
-        'k3jq   worker   1           in 59m    60s',
-        'old    admin    any         expired   60s',
+        'ID     ROLE     USER   USES LEFT   EXPIRES   LAST USED   FROM',
+        'k3jq   worker   -      1           in 59m    -           -',
+        'old    admin    -      any         expired   -           -',
         '',
       ].join('\n'),
     );

@@ -68,6 +68,7 @@ import { readChange, type WatchMessage } from './watch-messages.ts';
 
 export interface TokenRequest {
   readonly role: TokenRole;
+  readonly user?: string | undefined;
   readonly ttl?: string | undefined;
   readonly uses?: number | undefined;
 }
@@ -305,7 +306,7 @@ export class ApiClient {
     return (await this.#get(tokenListSchema, '/v1/tokens')).items;
   }
 
-  createToken(token: TokenRequest): Promise<{ readonly id: string; readonly token: string }> {
+  createToken(token: TokenRequest): Promise<z.output<typeof createdTokenSchema>> {
     return this.#write(createdTokenSchema, 'POST', '/v1/tokens', token);
   }
 

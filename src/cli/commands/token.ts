@@ -10,6 +10,7 @@ import { type GetFlags, show } from './get.ts';
 
 interface CreateFlags {
   readonly role: TokenRole;
+  readonly user?: string;
   readonly ttl?: number;
   readonly uses?: number;
   readonly output: 'text' | 'json';
@@ -26,17 +27,19 @@ export function register(program: Command, shell: Shell): void {
     .command('create')
     .description(
       'Creates a token and prints it. It cannot be shown again.\n\n' +
+        'Without flags, it is another token for you. A token of a user has the roles of the user.\n\n' +
         'Roles: a machine joins as a worker, as a free node, as a cluster, or as a replica (voter or learner). ' +
-        'For users, admin allows everything and viewer allows reading.',
+        'Tokens with the roles admin and viewer have no user, and are valid only at this orchestrator.',
     )
     .addOption(
       new Option('--role <role>', 'what the token allows')
         .choices([...TOKEN_ROLES])
-        .makeOptionMandatory(),
+        .default('user'),
     )
+    .option('--user <name>', 'the user who gets the token (default: you)')
     .option(
       '--ttl <duration>',
-      'time until it expires (default: 24h for machines, never for users)',
+      'time until it expires (default: 24h for machines, 90d for users, otherwise never)',
       durationOption,
     )
     .option('--uses <n>', 'number of machines that can join with it (default: 1)', wholeNumber);
@@ -45,10 +48,12 @@ export function register(program: Command, shell: Shell): void {
     create,
     'tendril token create --role worker > token',
     'tendril token create --role worker --uses 20 --ttl 7d',
+    'tendril token create --user alice --ttl 30d',
   ).action(async (flags: CreateFlags, called: Command) => {
     const created = await withClient(shell, called, (client) =>
       client.createToken({
         role: flags.role,
+        user: flags.user,
         ttl: flags.ttl === undefined ? undefined : formatDuration(flags.ttl),
         uses: flags.uses,
       }),
@@ -59,7 +64,7 @@ export function register(program: Command, shell: Shell): void {
   });
 
   const list = addOutputOption(group.command('list')).description(
-    'Lists tokens without their secrets, like `tendril get tokens`.',
+    'Lists tokens without their secrets, the last used first, like `tendril get tokens`.',
   );
   addExamples(list, 'tendril token list').action((flags: GetFlags, called: Command) =>
     withClient(shell, called, (client) => show(shell, client, 'token', [], flags)),

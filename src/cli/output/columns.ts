@@ -282,7 +282,8 @@ export const operationColumns: readonly Column<OperationView>[] = [
 export const tokenColumns: readonly Column<TokenView>[] = [
   { head: 'ID', cell: (view) => view.id },
   { head: 'ROLE', cell: (view) => view.role },
-  { head: 'USES LEFT', cell: (view) => (view.usesLeft === null ? 'any' : String(view.usesLeft)) },
+  { head: 'USER', cell: (view) => view.user ?? '' },
+  { head: 'USES LEFT', cell: (view) => String(view.usesLeft ?? (view.user ? '' : 'any')) },
   {
     head: 'EXPIRES',
     cell: (view, { nowMs }) => {
@@ -292,7 +293,12 @@ export const tokenColumns: readonly Column<TokenView>[] = [
         : `in ${formatAge(view.expiresAtMs - nowMs)}`;
     },
   },
-  { head: 'AGE', cell: (view, context) => age(view.createdAtMs, context) },
+  {
+    head: 'LAST USED',
+    cell: ({ lastUses: [last] = [] }, context) => (last ? `${age(last.atMs, context)} ago` : ''),
+  },
+  { head: 'FROM', cell: ({ lastUses = [] }) => lastUses.map(({ address }) => address).join(', ') },
+  { head: 'AGE', wide: true, cell: (view, context) => age(view.createdAtMs, context) },
 ];
 
 export const volumeColumns: readonly Column<VolumeView>[] = [
