@@ -314,7 +314,7 @@ describe('instances, nodes, tokens', () => {
       headers: { 'idempotency-key': 'token-1' },
     };
     const made = (await call(rig, '/v1/tokens', options)).json;
-    expect(made).toEqual({ id: made.id, token: `tdl1.text.${made.id}` });
+    expect(made).toMatchObject({ id: made.id, token: `tdl1.text.${made.id}` });
     expect((await call(rig, '/v1/tokens', options)).json.error.code).toBe('conflict');
     const list = (await call(rig, '/v1/tokens')).json;
     expect(list.items[0]).toMatchObject({ id: made.id, role: 'worker', usesLeft: 1 });

@@ -37,7 +37,7 @@ describe('watch', () => {
   test('sends the current state, then synced, then changes', async () => {
     const { backend } = await start();
     backend.putChild('n1', 'node');
-    const { reader, incoming } = await stream('/v1/watch');
+    const { reader, incoming } = await stream('/v1/watch?kind=service,instance,child');
     expect(incoming.headers['content-type']).toContain('text/event-stream');
     expect(await reader.next()).toMatchObject({
       event: 'put',
@@ -95,7 +95,7 @@ describe('watch', () => {
   test('ends with its client, and with the API', async () => {
     const { backend, api } = await start();
     const first = await stream('/v1/watch');
-    const second = await stream('/v1/watch');
+    const second = await stream('/v1/watch?kind=service');
     await second.reader.next();
     expect({ listeners: backend.listeners, streams: api.openStreams() }).toEqual({
       listeners: 2,

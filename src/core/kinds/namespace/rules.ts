@@ -16,6 +16,8 @@ import type { OrchestratorState } from '../../orchestrator/state.ts';
 import { explainExcess } from '../../quotas/namespace-use.ts';
 import type { ResourceRules } from '../kind.ts';
 import { REFERENCE_FIELDS } from '../references.ts';
+import { refuseBound } from '../role/rules.ts';
+import { bindingsOfNamespace } from '../role-binding/rules.ts';
 import { DEFAULT_NAMESPACE_SPEC, type NamespaceSpec } from './schema.ts';
 
 const KIND = 'Namespace';
@@ -50,6 +52,8 @@ export const namespaceRules: ResourceRules<NamespaceSpec> = {
       const listed = [...members.slice(0, NAMED), ...more].join(', ');
       return refuseRequest('namespace_not_empty', `${name} has ${listed}`);
     }
+    const bound = refuseBound(`namespace ${name}`, bindingsOfNamespace(state, name));
+    if (bound) return bound;
     state.removeResource(KIND, name);
     changes.changedResources.add(`${KIND}/${name}`);
     changes.event(`namespace/${name}`, 'is gone');

@@ -1,0 +1,93 @@
+/** Users and their tokens in a tree of three levels, through the command line (ADR 0041). */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { StreamBroken } from '../../src/cli/api/failures.ts';
+import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { asHolderOf } from '../rig/token-holder.ts';
+
+let deployment: Deployment;
+beforeAll(async () => {
+  deployment = await startDeployment({ clusters: { region: 0 }, wires: true });
+  await deployment.addOrchestrator('munich', 'region', false);
+});
+afterAll(() => deployment?.close());
+
+const admin = (line: string) => deployment.cli('--context', 'root', ...line.split(' '));
+
+async function createUser(line: string): Promise<string> {
+  const created = await admin(`user create ${line}`);
+  expect(created.exitCode, created.stderr).toBe(0);
+  return created.stdout.trim();
+}
+
+async function runAs(token: string, orchestrator: string, line: string) {
+  const { server } = await deployment.target(orchestrator);
+  return deployment.cli('--server', server, '--token', token, ...line.split(' '));
+}
+
+test('a binding to a cluster two levels down holds there, also after a restart alone', async () => {
+  const token = await createUser('bob --role operator --in-cluster region/munich');
+  const bob = asHolderOf(deployment, 'munich', token);
+  await deployment.until('munich knows bob', () => bob.whoami(), 20_000);
+  expect((await asHolderOf(deployment, 'region', token).whoami()).permissions).toEqual([]);
+
+  deployment.wire('munich').refuse();
+  await deployment.cluster('munich').stop();
+  await deployment.cluster('munich').start();
+  expect((await runAs(token, 'munich', 'whoami')).stdout).toContain('operator everywhere');
+  deployment.wire('munich').heal();
+});
+
+test('a token without a user is not sent to a cluster', async () => {
+  const { token } = await deployment.target('root');
+  await expect(asHolderOf(deployment, 'region', token).whoami()).rejects.toMatchObject({
+    code: 'wrong_ca',
+  });
+});
+
+test('the loss of a role ends the streams of the user at a site', async () => {
+  const carol = asHolderOf(deployment, 'region', await createUser('carol --role viewer'));
+  await admin('user grant carol --role provider');
+  await deployment.until(
+    'region knows both roles',
+    async () => (await carol.whoami()).roles.length === 2,
+    20_000,
+  );
+  const watching = carol.call(async (client) => {
+    for await (const { kind } of client.watch(['service']))
+      if (kind === 'synced') await admin('user revoke carol --role viewer');
+  });
+  await expect(watching).rejects.toBeInstanceOf(StreamBroken);
+  expect((await carol.whoami()).roles).toMatchObject([{ role: 'provider' }]);
+});
+
+test('users manage their own tokens, but get no longer life and no other rights', async () => {
+  const token = await createUser('dave --role developer --ttl 1h');
+  const dave = asHolderOf(deployment, 'root', token);
+  const first = (await dave.whoami()).token;
+  const second = await dave.call((client) => client.createToken({ role: 'user' }));
+  expect(second.expiresAtMs).toBe(first?.expiresAtMs);
+  const refused = [
+    { role: 'user', ttl: '2h' },
+    { role: 'user', user: 'bob' },
+    { role: 'admin' },
+    { role: 'worker' },
+  ] as const;
+  for (const request of refused)
+    await expect(dave.call((client) => client.createToken(request))).rejects.toMatchObject({
+      code: 'forbidden',
+    });
+  expect(await dave.call((client) => client.tokens())).toMatchObject([
+    { id: first?.id, user: 'dave', lastUses: [{ address: '127.0.0.1' }] },
+    { id: second.id },
+  ]);
+  expect((await runAs(token, 'root', `token revoke ${second.id}`)).exitCode).toBe(0);
+});
+
+test('a refused role leaves no user, and the last administrator stays', async () => {
+  for (const scope of ['--namespace nowhere', '--in-cluster region/nowhere'])
+    expect((await admin(`user create eve --role viewer ${scope}`)).stderr).toContain('nowhere');
+  expect((await admin('user list')).stdout).not.toContain('eve ');
+  const { token } = await deployment.target('root');
+  const revoked = await admin(`token revoke ${token.split('.')[2]}`);
+  expect(revoked.stderr).toContain('the last administrator');
+});
