@@ -21,6 +21,7 @@ import { placementLimits } from './placement-limits.ts';
 import { quotaLimits } from './quota-limits.ts';
 import { readingLimits } from './reading-limits.ts';
 import { taskLimits } from './task-limits.ts';
+import { treeLimits } from './tree-limits.ts';
 import { upgradeLimits } from './upgrade-limits.ts';
 import { userLimits } from './user-limits.ts';
 import { vmLimits } from './vm-limits.ts';
@@ -140,9 +141,8 @@ export const limits = {
    */
   volumeSets: 10_000,
   /**
-   * One message between a child and its parent. Protects the memory of both. Desired state that is
-   * larger is sent in several messages. A hello is one message: it fits for a cluster with about
-   * 15,000 instances of its parent.
+   * One message between a child and its parent. Protects the memory of both. Desired state, hellos
+   * and reports that are larger are sent in parts.
    */
   uplinkMessageBytes: 4 * 1024 * 1024,
   /**
@@ -210,6 +210,7 @@ export const limits = {
   softwareLength: 256,
   /** Names of nodes in a summary. Protects the size of reports to the parent. */
   summaryNodes: 512,
+  ...treeLimits,
   ...logLimits,
   /**
    * Placement decisions that every replica keeps. Protects the size of snapshots: this many take

@@ -158,7 +158,10 @@ function combineSimilar(members: readonly Member[], cellBits: number): Member[] 
     if (others) others.push(member);
     else cells.set(cell, [member]);
   }
-  return [...cellsByKey.values()].flatMap((cells) => [...cells.values()].map(combine));
+  const combined: Member[] = [];
+  for (const cells of cellsByKey.values())
+    for (const similar of cells.values()) combined.push(combine(similar));
+  return combined;
 }
 
 function memberOf(group: SummaryGroup): Member {

@@ -11,6 +11,7 @@
  *      most `limit / 2` of these, all are kept exactly, so rounding hides no fit.
  */
 
+import { isEqual } from '../base/equal.ts';
 import { type FreePoint, type ResourceVector, SUMMARY_MAX } from '../model/summary.ts';
 import { sharesOf } from './device-counts.ts';
 import { dominates, largestOf, withDevices, ZERO } from './vectors.ts';
@@ -20,16 +21,26 @@ const COARSEST = 7;
 
 /** Merges equal points. The order of the result has no meaning. */
 export function mergePoints(lists: Iterable<readonly FreePoint[]>): FreePoint[] {
-  const merged = new Map<string, { free: ResourceVector; count: number }>();
+  const merged = new Map<number | string, { free: ResourceVector; count: number }>();
   for (const list of lists)
     for (const { free, count } of list) {
-      const devices = free.devices ? JSON.stringify(free.devices) : '';
-      const key = `${free.cpuMilli}/${free.memoryBytes}/${free.diskBytes}${devices}`;
+      // A text as the key takes most of the time of a merge, so it serves only for collisions.
+      const hash = (free.cpuMilli * 8_191 + free.memoryBytes / 1_021 + free.diskBytes / 65_521) | 0;
+      const first = merged.get(hash);
+      const key = !first || isSameAmount(first.free, free) ? hash : textOf(free);
       const equal = merged.get(key);
       if (equal) equal.count = Math.min(equal.count + count, SUMMARY_MAX.nodes);
       else merged.set(key, { free, count });
     }
   return [...merged.values()];
+}
+
+function textOf({ cpuMilli, devices, diskBytes, memoryBytes }: ResourceVector): string {
+  return `${cpuMilli}/${memoryBytes}/${diskBytes}${devices ? JSON.stringify(devices) : ''}`;
+}
+
+function isSameAmount(a: ResourceVector, b: ResourceVector): boolean {
+  return lexicographic(a, b) === 0 && isEqual(a.devices, b.devices);
 }
 
 /** Returns at most `limit` points, the biggest first. `limit` is at least 8. */
@@ -102,10 +113,17 @@ function roundDown(free: ResourceVector, coarseness: number): ResourceVector {
 function roundAmountDown(amount: number, coarseness: number): number {
   if (amount < 1 || coarseness > COARSEST) return 0;
   let exponent = Math.floor(Math.log2(amount));
-  if (2 ** exponent > amount) exponent -= 1;
+  if (powerOfTwo(exponent) > amount) exponent -= 1;
   if (coarseness <= 3) {
-    const step = 2 ** Math.max(0, exponent - 3 + coarseness);
+    const step = powerOfTwo(Math.max(0, exponent - 3 + coarseness));
     return Math.floor(amount / step) * step;
   }
-  return 2 ** (exponent - (exponent % 2 ** (coarseness - 3)));
+  return powerOfTwo(exponent - (exponent % powerOfTwo(coarseness - 3)));
+}
+
+/** Up to `SUMMARY_MAX.amount`. The operator is many times slower than the table. */
+const POWERS_OF_TWO = Array.from({ length: 81 }, (_, exponent) => 2 ** exponent);
+
+function powerOfTwo(exponent: number): number {
+  return POWERS_OF_TWO[exponent] ?? 2 ** exponent;
 }

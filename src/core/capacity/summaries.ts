@@ -90,6 +90,10 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
     summaries.flatMap((summary) => summary.groups),
     limits.summaryGroups,
   );
+  const pointsPerGroup = Math.min(
+    limits.summaryPoints,
+    Math.floor(limits.summaryPointsInAll / groups.length),
+  );
   return {
     nodes,
     total,
@@ -98,7 +102,7 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
     groups: groups.map((group) => ({
       ...group,
       largest: limited(group.largest),
-      points: limitPoints(mergePoints([group.points]), limits.summaryPoints),
+      points: limitPoints(mergePoints([group.points]), pointsPerGroup),
     })),
     // The first names in alphabetical order, so that the nesting does not matter.
     nodeNames: [...names].sort(compareText).slice(0, limits.summaryNodes),

@@ -5,6 +5,7 @@
  */
 
 import * as z from 'zod/mini';
+import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits.ts';
 import { deviceCountsSchema, deviceReportSchema } from './devices.ts';
 import { labelsSchema } from './labels.ts';
@@ -91,3 +92,8 @@ export const summarySchema = z.strictObject({
   isIncomplete: z.optional(z.literal(true)),
 });
 export type Summary = z.output<typeof summarySchema>;
+
+/** Whether both are equal apart from the measured load. */
+export function isSameExceptLoad(a: Summary, b: Summary): boolean {
+  return a === b || isEqual({ ...a, load: 0 }, { ...b, load: 0 });
+}

@@ -1,0 +1,27 @@
+/** The limits that keep the load of a parent independent of the nodes below its children. */
+export const treeLimits = {
+  /**
+   * Nodes of a cluster that reports each change at once. Protects its parent: a larger cluster
+   * collects the changes of its summary, and the progress of services that run on each node.
+   */
+  smallClusterNodes: 16,
+  /** Time for which a larger cluster collects these changes. Protects its parent and its link. */
+  largeClusterReportMs: 1_000,
+  /**
+   * Different amounts of free capacity in all groups of a summary together. Protects the size of
+   * reports to the parent. If there are more, amounts are rounded down.
+   */
+  summaryPointsInAll: 1_024,
+  /**
+   * Work on the merge of summaries in one step, in amounts of free capacity. Protects other
+   * requests, which wait meanwhile. The summary of a node counts as about 12.
+   */
+  summaryWorkPerStep: 2_048,
+  /**
+   * Size of the instances in one report, or in one part of a hello. Protects the parent's
+   * other children, which wait while it reads the message. About 500 instances fit.
+   */
+  reportPartBytes: 128 * 1024,
+  /** Time between two parts of a hello. Protects the memory of the parent, which keeps the parts. */
+  helloPartTimeoutMs: 30_000,
+} as const;
