@@ -199,10 +199,17 @@ export class ReconcileQueue {
       for (const step of steps) decisions.push(step);
       if (this.#placer.isPreparing) break;
       if (steps.length < placementBudget) this.#dirty.delete(key);
-      if (steps.length === 0 && this.#state.countOf(key) >= LARGE_SERVICE_INSTANCES)
-        this.#settledAtMs.set(key, nowMs);
+      if (steps.length === 0 && this.#isLarge(key)) this.#settledAtMs.set(key, nowMs);
     }
     return decisions;
+  }
+
+  /** All children report at about the same time on a service with an instance for each place. */
+  #isLarge(key: string): boolean {
+    const count = this.#state.countOf(key);
+    return this.#forEachPlace.has(key)
+      ? count > limits.smallClusterNodes
+      : count >= LARGE_SERVICE_INSTANCES;
   }
 
   #isPausing(key: string, nowMs: number): boolean {

@@ -85,14 +85,17 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
 export function adoptSameProgram(plan: ServicePlan): void {
   const { context, service, spec } = plan;
   if (service.versions === undefined && !isForEachPlace(spec) && !spec.selfOrganising) return;
+  const isSameByGeneration = new Map<number, boolean>();
   for (const instance of plan.kept) {
     const { generation } = instance;
     if (generation === service.generation || generation < (service.restartedAt ?? 0)) continue;
     const own = context.state.specOf(instance);
     // matchPlaces checks the place of an instance that is bound to one.
-    const staysThere = isForEachPlace(spec) || isSamePlace(own, spec);
-    if (!isSameProgram(own, spec) || !staysThere) continue;
-    plan.adopt(instance);
+    const isSame =
+      isSameByGeneration.get(generation) ??
+      (isSameProgram(own, spec) && (isForEachPlace(spec) || isSamePlace(own, spec)));
+    isSameByGeneration.set(generation, isSame);
+    if (isSame) plan.adopt(instance);
   }
   for (const id of plan.adopted) {
     const successor = plan.successors.get(id);
