@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { downMessageSchema, upMessageSchema } from '../../core/model/messages.ts';
+import { summary } from '../../core/orchestrator/testing/site.ts';
 import { decode, newCounters } from './payload.ts';
 
 it('finds the examples of docs/uplink.md valid, one of each kind', () => {
@@ -25,6 +26,11 @@ it('finds the examples of docs/uplink.md valid, one of each kind', () => {
 const report = (changed: string) =>
   `{"type":"report","session":"s","sequence":1,"version":0,"gone":[],"changed":${changed}}`;
 
+function summaryWithLabels(length: number) {
+  const labels = Object.fromEntries(Array.from({ length }, (_, at) => [`label-${at}`, 'x']));
+  return summary('n1', labels);
+}
+
 it.each([
   [
     'nested lists',
@@ -40,6 +46,11 @@ it.each([
     'a hundred thousand wrong entries',
     report(`[${'"",'.repeat(99_000)}""]`),
     expect.stringContaining('changed.0'),
+  ],
+  [
+    'a summary with a hundred thousand labels',
+    report(`[],"summary":${JSON.stringify(summaryWithLabels(100_000))}`),
+    'summary.groups.0.labels: at most 64 labels',
   ],
   [
     'more wrong fields than zod can count',

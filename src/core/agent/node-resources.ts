@@ -13,7 +13,7 @@ import type { DeviceReport } from '../model/devices.ts';
 import type { Assignment } from '../model/messages.ts';
 import type { PortSpec, Position, RuntimeName } from '../model/service.ts';
 import type { ResourceVector, Summary } from '../model/summary.ts';
-import { isSameExceptLoad } from '../uplink/uplink-session.ts';
+import { isSameExceptLoad } from '../model/summary.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 
 export interface NodeDescription {

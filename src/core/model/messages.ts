@@ -4,7 +4,8 @@
  * operators. The child always opens the connection.
  *
  *   child -> parent   hello    the first message of a session: the whole observed state, and the
- *                              version of the desired state that the child has
+ *                              version of the desired state that the child has; a large one
+ *                              continues in reports
  *                     report   changes of the observed state; without any, it is a heartbeat
  *   parent -> child   desired  changes of the desired state since the version of the child
  *                     stream   asks the child to open a stream, for logs or API calls
@@ -180,6 +181,8 @@ export const helloSchema = z.strictObject({
   publicKey: z.optional(z.string().check(z.maxLength(limits.pemBytes))),
   summary: summarySchema,
   instances: z.array(instanceReportSchema).check(z.maxLength(limits.instances)),
+  /** Further instances follow in reports, each after the parent has asked with `nextPart`. */
+  more: z.optional(z.literal(true)),
   /** From a cluster that was formed from free nodes. */
   formation: z.optional(formationReportSchema),
   /** The attempts that the child has leased, and whose results the parent may not have recorded. */
@@ -210,6 +213,8 @@ export const reportSchema = z.strictObject({
   changed: z.array(instanceReportSchema).check(z.maxLength(limits.instances)),
   /** Instances that the child has removed completely. */
   gone: z.array(instanceId).check(z.maxLength(limits.instances)),
+  /** It is a part of the hello, and not the last one. */
+  more: z.optional(z.literal(true)),
   /** See `Hello`. Sent when it changes. */
   formation: z.optional(formationReportSchema),
   /** Attempts that have ended. */
@@ -284,6 +289,10 @@ export const desiredSchema = z.strictObject({
   imageRetentionMs: z.optional(
     z.nullable(z.int().check(z.minimum(0), z.maximum(limits.cleanupMs))),
   ),
+  /** Asks for the next part of the hello. Such a message changes nothing else. */
+  nextPart: z.optional(z.literal(true)),
+  /** The parent can take a hello in parts. Sent to clusters with the feature `scale`. */
+  takesParts: z.optional(z.literal(true)),
   /** The time between the child's heartbeats. */
   heartbeatMs,
   /** Sent to members of a formed cluster, when it changes. */

@@ -8,15 +8,13 @@
 
 import { must } from '../base/assert.ts';
 import { hasFeature } from '../model/features.ts';
-import type { Formation } from '../model/formation.ts';
-import type { LabelChanges } from '../model/labels.ts';
 import type { DesiredMessage, Hello, Report, UpMessage } from '../model/messages.ts';
-import { isSameExceptLoad } from '../uplink/uplink-session.ts';
+import { isSameExceptLoad } from '../model/summary.ts';
 import { AccessSender } from './access-sender.ts';
 import { formationFor, formationVersion } from './child-formations.ts';
-import { imageRetentionOf } from './cleanup.ts';
+import { newImageRetention, newsFor } from './child-news.ts';
 import type { OrchestratorContext } from './context.ts';
-import { type ChildNews, desiredSince } from './desired.ts';
+import { desiredSince, withoutChanges } from './desired.ts';
 import {
   HEARTBEAT_MS,
   heartbeatMsFor,
@@ -25,6 +23,7 @@ import {
   isSilent,
 } from './failure-detection.ts';
 import { noticeFullDisk } from './full-disk.ts';
+import { HelloParts } from './hello-parts.ts';
 import { noteFailure, noteReport } from './instance-events.ts';
 import type { LeadershipRole } from './leadership-role.ts';
 import { NodeContentsSender } from './node-contents.ts';
@@ -38,6 +37,7 @@ export class ChildSessions {
   readonly #tasks: TaskSessions;
   readonly contents: NodeContentsSender;
   readonly #access: AccessSender;
+  readonly #hellos: HelloParts;
   /** Children whose heartbeat is overdue. */
   readonly #late = new Set<string>();
   /** The interval of the heartbeats, except where services need a shorter one. */
@@ -49,11 +49,12 @@ export class ChildSessions {
     this.#tasks = tasks;
     this.contents = new NodeContentsSender(context);
     this.#access = new AccessSender(context);
+    this.#hellos = new HelloParts((id) => context.state.instances.has(id));
     context.feed.subscribe({ observationsReset: () => this.#late.clear() });
   }
 
   messageReceived(child: string, message: UpMessage): void {
-    const { observations, observingSinceMs, state } = this.#context;
+    const { nowMs, observations, observingSinceMs, state } = this.#context;
     const member = state.children.get(child);
     // I5: the message was on its way when this replica stopped serving.
     if (!this.#role.isServing || !member) {
@@ -61,8 +62,18 @@ export class ChildSessions {
       return;
     }
     const link = observations.getOrCreate(child, observingSinceMs);
-    if (message.type === 'hello') this.#helloReceived(member, link, message);
-    else if (message.session === link.session) this.#reportReceived(member, link, message);
+    const progress = this.#hellos.received(child, message, nowMs);
+    if (progress?.kind === 'complete') {
+      this.#helloReceived(member, link, progress.hello);
+      link.sequence = progress.sequence;
+    } else if (progress?.kind === 'broken') this.#disconnect(child);
+    else if (progress) {
+      link.lastHeardMs = nowMs;
+      const empty = withoutChanges(state, link, message.session);
+      const request = { ...empty, more: true, nextPart: true } as const;
+      this.#context.emit({ type: 'sendToChild', child, message: request });
+    } else if (message.type === 'report' && message.session === link.session)
+      this.#reportReceived(member, link, message);
     // A late report from another replica marked this child as connected there. Disconnect it, so
     // that it sends hello again.
     else if (link.via !== null) this.#disconnect(child);
@@ -144,7 +155,7 @@ export class ChildSessions {
     // Each child learns this with its own heartbeat, so not all at the same moment.
     if (
       link.sentHeartbeatMs !== this.#heartbeatMsOf(name) ||
-      this.#newImageRetention(link) !== undefined
+      newImageRetention(this.#context, link) !== undefined
     )
       this.#sendDesired(name, report.session, link.sentVersion);
   }
@@ -183,6 +194,7 @@ export class ChildSessions {
   linkClosed(child: string): void {
     const { nowMs, observations } = this.#context;
     const link = observations.children.get(child);
+    this.#hellos.forget(child);
     if (link?.via !== null) return; // meanwhile another replica has the session
     endSession(link, nowMs);
     this.#context.emit({ type: 'reportToLeader' });
@@ -213,19 +225,11 @@ export class ChildSessions {
    * cluster again, the former one learns here that it ends.
    */
   #sendEmptyDesired(child: string, session: string, link: ObservedChild): void {
-    const { epoch, formations } = this.#context.state;
-    const { formation } = formations.clusters.get(child) ?? {};
+    const { formation } = this.#context.state.formations.clusters.get(child) ?? {};
     const message: DesiredMessage = {
       ...(formation ? { formation } : {}),
-      type: 'desired',
-      session,
-      epoch,
-      from: 0,
-      to: link.sentVersion + 1,
-      more: false,
-      set: [],
-      unset: [],
-      heartbeatMs: link.sentHeartbeatMs,
+      ...withoutChanges(this.#context.state, link, session),
+      ...{ from: 0, to: link.sentVersion + 1 },
     };
     this.#context.emit({ type: 'sendToChild', child, message });
   }
@@ -263,24 +267,17 @@ export class ChildSessions {
     const canWithdraw = hasFeature(link.software, 'releases');
     const canReplace = hasFeature(link.software, 'tasks');
     const cluster = this.#context.placeValues;
-    const news = this.#newsFor(member, link, isGreeting || hasNewGroup);
+    const news = newsFor(
+      this.#context,
+      member,
+      link,
+      isGreeting || hasNewGroup ? this.#role.orchestrators() : null,
+    );
     const abilities = { canReplace, canWithdraw };
     const context = { session, news, isAnswer, heartbeatMs, ...abilities, cluster };
     for (const message of desiredSince(state, member, known, context))
       this.#context.emit({ type: 'sendToChild', child, message });
     link.sentVersion = member.version;
-  }
-
-  /** Null if the child knows it already. */
-  #newFormationFor(member: ChildState, link: ObservedChild): Formation | null {
-    const formation = formationFor(this.#context, member);
-    // All nodes of a formed cluster understand it, or they would not be there.
-    const isUnderstood = member.record.kind === 'cluster' || hasFeature(link.software, 'pool');
-    if (formation === null || !isUnderstood) return null;
-    const version = formationVersion(formation);
-    if (version === link.sentFormation) return null;
-    link.sentFormation = version;
-    return formation;
   }
 
   /**
@@ -295,43 +292,6 @@ export class ChildSessions {
     const isNew = formation && formationVersion(formation) !== link.sentFormation;
     if (isNew || this.#context.gossip.newSettingsFor(child, link) !== null)
       this.#sendDesired(child, link.session, link.sentVersion);
-  }
-
-  #newsFor(member: ChildState, link: ObservedChild, needsGroup: boolean): ChildNews | null {
-    const labels = this.#newLabels(member, link);
-    const formation = this.#newFormationFor(member, link);
-    const gossip = this.#context.gossip.newSettingsFor(member.record.name, link);
-    const imageRetentionMs = this.#newImageRetention(link);
-    const isNothingNew =
-      labels === null && formation === null && gossip === null && imageRetentionMs === undefined;
-    if (!needsGroup && isNothingNew) return null;
-    if (gossip) link.sentGossip = gossip;
-    if (imageRetentionMs !== undefined) link.sentImageRetentionMs = imageRetentionMs;
-    const orchestrators = needsGroup ? [...this.#role.orchestrators()] : [];
-    return {
-      ...(orchestrators.length > 0 ? { orchestrators } : {}),
-      ...(labels ? { labels } : {}),
-      ...(formation ? { formation } : {}),
-      ...(gossip ? { gossip } : {}),
-      ...(imageRetentionMs === undefined ? {} : { imageRetentionMs }),
-    };
-  }
-
-  /** Undefined if the child knows it, or cannot use it. */
-  #newImageRetention(link: ObservedChild): number | null | undefined {
-    const retentionMs = imageRetentionOf(this.#context.state);
-    const isKnown = link.sentImageRetentionMs === retentionMs;
-    return isKnown || !hasFeature(link.software, 'pool') ? undefined : retentionMs;
-  }
-
-  /** Null if the child knows its labels, or cannot use them. */
-  #newLabels({ labels, record }: ChildState, link: ObservedChild): LabelChanges | null {
-    if (link.sentLabels === labels || record.kind !== 'node') return null;
-    if (!hasFeature(link.software, 'pool')) return null;
-    link.sentLabels = labels;
-    // It may have refused a service because of a missing label.
-    this.#context.observations.roomChanged(record.name, this.#context.nowMs);
-    return labels ?? {};
   }
 
   /** Called after each input. */
@@ -351,6 +311,7 @@ export class ChildSessions {
     const { feed, nowMs, observations, state } = this.#context;
     const isFormed = state.formations.own !== null;
     if (isFormed) this.#context.gossip.timePassed();
+    for (const child of this.#hellos.takeOverdue(nowMs)) this.#disconnect(child);
     for (const [child, link] of observations.children) {
       if (isFormed) this.#sendFormationWhenDue(child, link);
       // A service may tolerate less than the time after which a child is silent. So its instances
@@ -370,6 +331,7 @@ export class ChildSessions {
   }
 
   #disconnect(child: string): void {
+    this.#hellos.forget(child);
     this.#context.emit({ type: 'disconnectChild', child });
   }
 }

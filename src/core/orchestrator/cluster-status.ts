@@ -11,14 +11,15 @@ import type { FormationReport } from '../model/formation.ts';
 import type { InstanceState } from '../model/instance-state.ts';
 import { type InstanceReport, NO_ROOM, reportedReason } from '../model/messages.ts';
 import type { ContentsReport } from '../model/node-contents.ts';
-import type { Summary } from '../model/summary.ts';
 import { isLackOfRoom } from '../placement/explain.ts';
+import type { Candidate } from '../placement/requirement.ts';
 import { copiesOf } from '../quotas/allowed-copies.ts';
 import type { ParentReports } from '../tasks/parent-reports.ts';
-import { type ChildStatus, isSameExceptLoad } from '../uplink/uplink-session.ts';
+import type { ChildStatus } from '../uplink/uplink-session.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import { formationReport } from './child-formations.ts';
 import type { ClusterGossip } from './cluster-gossip.ts';
+import { ClusterSummary } from './cluster-summary.ts';
 import { clusterUsage } from './cluster-usage.ts';
 import type { OrchestratorInit } from './contract.ts';
 import { progressOfCopies } from './copy-updates.ts';
@@ -31,9 +32,6 @@ import { copiesForParent } from './used-services.ts';
 import type { UserContext } from './user-context.ts';
 import { endpointsOf, nodePath, stateOf, type ViewContext } from './views.ts';
 import { WAITS_FOR_VOLUMES } from './volumes.ts';
-
-/** A smaller change of the load alone makes no new summary. */
-const LOAD_STEP = 0.05;
 
 export interface ClusterStatusComponents {
   readonly init: Pick<OrchestratorInit, 'replica'>;
@@ -52,10 +50,16 @@ export class ClusterStatus {
   /** The id of this replica. */
   readonly #self: string | undefined;
   readonly #gossip: ClusterGossip;
-  #summary: Summary | null = null;
+  readonly #summary = new ClusterSummary();
+  /** Services with an instance for each place, whose progress a large cluster reports later. */
+  readonly #collected = new Set<string>();
+  #progressAtMs = Number.NEGATIVE_INFINITY;
+  /** Of the desired state, at the last status. */
+  #version = 0;
+  #epoch = '';
+  /** Counts the changes of `#reports`. */
+  #revision = 0;
   #formation: FormationReport | undefined;
-  #incompleteOf: { readonly of: Summary; readonly marked: Summary } | null = null;
-  #capacityChanged = true;
   #contents: readonly ContentsReport[] | undefined;
   #hasNewContents = true;
 
@@ -67,15 +71,13 @@ export class ClusterStatus {
     feed.subscribe({
       serviceChanged: (key) => {
         this.#touched.add(key);
-        this.#capacityChanged = true;
+        this.#summary.capacityChanged();
       },
       // Its siblings may have changed, to which users were moved.
       serviceDue: (key) => this.#touched.add(key),
       refusalsChanged: (service) => this.#touched.add(service),
       serviceRemoved: (key) => this.#touched.add(key),
-      childChanged: () => {
-        this.#capacityChanged = true;
-      },
+      childChanged: () => this.#summary.capacityChanged(),
       sessionsChanged: () => {
         this.#hasNewContents = true;
         this.touchAll(state);
@@ -91,19 +93,31 @@ export class ClusterStatus {
       if (service.owner === 'parent') this.#touched.add(service.key);
   }
 
+  sessionOpened(): void {
+    this.#summary.sessionOpened();
+    this.#progressAtMs = Number.NEGATIVE_INFINITY;
+  }
+
   /**
    * `settled`: whether enough nodes have connected for the cluster to refuse an instance.
-   * `summarise` is called only when the summary may have changed.
+   * `candidates` is called only when the summary may have changed.
    */
-  status(context: ViewContext, settled: boolean, summarise: () => Summary): ChildStatus {
-    for (const key of this.#touched)
-      if (key.startsWith('parent:')) this.#refresh(key, context, settled);
-    this.#touched.clear();
-    const { upstream } = context.state;
+  status(
+    context: ViewContext,
+    settled: boolean,
+    candidates: () => readonly Candidate[],
+  ): ChildStatus {
+    const { epoch = '', version = 0 } = context.state.upstream ?? {};
+    const hasNewVersion = version !== this.#version || epoch !== this.#epoch;
+    this.#epoch = epoch;
+    this.#version = version;
+    if (hasNewVersion) this.#summary.versionChanged();
+    this.#refreshReports(context, settled, hasNewVersion);
     return {
-      epoch: upstream?.epoch ?? '',
-      version: upstream?.version ?? 0,
-      summary: settled ? this.#refreshSummary(summarise) : this.#incomplete(summarise),
+      epoch,
+      version,
+      summary: this.#summary.current(context.nowMs, settled, candidates),
+      instancesRevision: this.#revision,
       instances: this.#reports,
       formation: this.#refreshFormation(context),
       contents: this.#refreshContents(context),
@@ -114,12 +128,25 @@ export class ClusterStatus {
     };
   }
 
-  /** The same object as long as the summary is the same. */
-  #incomplete(summarise: () => Summary): Summary {
-    const summary = this.#refreshSummary(summarise);
-    if (this.#incompleteOf?.of !== summary)
-      this.#incompleteOf = { of: summary, marked: { ...summary, isIncomplete: true } };
-    return this.#incompleteOf.marked;
+  #refreshReports(context: ViewContext, settled: boolean, hasNewVersion: boolean): void {
+    const { nowMs, state } = context;
+    // With a new version, an old report would count as one about the new program (O2).
+    const isCollecting = !hasNewVersion && this.#summary.hasToWait(this.#progressAtMs, nowMs);
+    if (!isCollecting && this.#collected.size > 0) {
+      for (const key of this.#collected) this.#touched.add(key);
+      this.#collected.clear();
+    }
+    if (this.#touched.size === 0) return;
+    for (const key of this.#touched) {
+      if (!key.startsWith('parent:')) continue;
+      const service = state.services.get(key);
+      const spec = service?.specs.get(service.generation);
+      const isProgress = spec !== undefined && isForEachPlace(spec);
+      if (isProgress && isCollecting) this.#collected.add(key);
+      else this.#refresh(key, context, settled);
+      if (isProgress && !isCollecting) this.#progressAtMs = nowMs;
+    }
+    this.#touched.clear();
   }
 
   #refreshContents(context: ViewContext): readonly ContentsReport[] | undefined {
@@ -144,6 +171,7 @@ export class ClusterStatus {
     const service = context.state.services.get(key);
     if (!service) {
       this.#reports.delete(key.slice('parent:'.length));
+      this.#revision += 1;
       return;
     }
     const id = assignmentOf(service);
@@ -159,22 +187,9 @@ export class ClusterStatus {
     };
     const isSame = before?.state === fresh.state && before.ready === fresh.ready;
     const sinceMs = isSame ? before.sinceMs : context.nowMs;
-    if (!before || !sameReport(before, fresh)) this.#reports.set(id, { ...fresh, sinceMs });
-  }
-
-  #refreshSummary(summarise: () => Summary): Summary {
-    const before = this.#summary;
-    if (before !== null && !this.#capacityChanged) return before;
-    this.#capacityChanged = false;
-    const fresh = summarise();
-    if (
-      before !== null &&
-      Math.abs(fresh.load - before.load) < LOAD_STEP &&
-      isSameExceptLoad(fresh, before)
-    )
-      return before;
-    this.#summary = fresh;
-    return fresh;
+    if (before && sameReport(before, fresh)) return;
+    this.#reports.set(id, { ...fresh, sinceMs });
+    this.#revision += 1;
   }
 }
 

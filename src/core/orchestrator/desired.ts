@@ -77,7 +77,7 @@ export function withoutChanges(
 /** What a child has to know beside its assignments. */
 export type ChildNews = Pick<
   DesiredMessage,
-  'orchestrators' | 'labels' | 'formation' | 'gossip' | 'imageRetentionMs'
+  'orchestrators' | 'labels' | 'formation' | 'gossip' | 'imageRetentionMs' | 'takesParts'
 >;
 
 interface DesiredContext {

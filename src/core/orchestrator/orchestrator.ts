@@ -353,6 +353,7 @@ export class Orchestrator {
   }
 
   #uplinkOpened(session: string): void {
+    this.#parentReport.sessionOpened();
     const hello = this.#parent.opened(session, () => this.#statusForParent(), this.#context.nowMs);
     if (!hello) return;
     const software = this.#context.features.announce();
@@ -392,7 +393,7 @@ export class Orchestrator {
 
   #statusForParent() {
     const { areChildrenKnown, nowMs } = this.#context;
-    const summary = () => this.#placer.summary(nowMs);
-    return this.#parentReport.status(this.viewContext(nowMs), areChildrenKnown, summary);
+    const candidates = () => this.#placer.candidatesAt(nowMs);
+    return this.#parentReport.status(this.viewContext(nowMs), areChildrenKnown, candidates);
   }
 }

@@ -7,12 +7,10 @@
  */
 import { ok, type Result, refused } from '../base/result.ts';
 import { release } from '../capacity/reserve.ts';
-import { mergeSummaries } from '../capacity/summaries.ts';
 import { requirementOf } from '../capacity/vectors.ts';
 import type { PlacementFacts } from '../model/decisions.ts';
 import { NO_ROOM } from '../model/messages.ts';
 import type { PlacementPolicyName, ServiceSpec } from '../model/service.ts';
-import type { Summary } from '../model/summary.ts';
 import type { RefusalView } from '../model/views.ts';
 import { evaluate } from '../placement/filter.ts';
 import { POLICIES } from '../placement/policies.ts';
@@ -286,14 +284,6 @@ export class Placer {
 
   isBoundByNear(service: ServiceRecord): boolean {
     return this.#near.isBound(service);
-  }
-
-  /** The merged summary of all children that accept work, for the parent. */
-  summary(nowMs: number): Summary {
-    const able = this.candidatesAt(nowMs).filter(
-      ({ connected, cordoned }) => connected && !cordoned,
-    );
-    return mergeSummaries(able.map(({ summary }) => summary));
   }
 
   /** B1, for simulation and tests. */

@@ -4,15 +4,21 @@
  * core/model/messages.ts.
  *
  * Invariants:
- *  C1. The child sends only a hello until the parent has answered it. Reports contain changes, and
+ *  C1. The child sends only its hello until the parent has answered it. Reports contain changes, and
  *      a parent without the hello has nothing to apply them to.
  *  C2. The hello and all reports after it together give the present state of the child.
  *  C3. An update applies only to the version for which it was made. Otherwise the session is broken
  *      and the child opens the link again.
  *  C4. Reports of changes do not delay the next heartbeat. If they did, a change that concerns all
  *      children would make them send their heartbeats at the same moment from then on.
+ *  C5. No message is too large for the link. A hello continues in reports, each when the parent
+ *      asks for it. If changes need several reports, only the last one has the new version: with
+ *      it, earlier reports count as reports about that version (O2).
+ *  C6. An older parent takes the first part of a hello for all of it. So that part is as large as
+ *      possible, until the parent has said that it takes parts.
  */
 
+import { limits } from '../base/limits.ts';
 import { withFeatures } from '../model/features.ts';
 import type { FormationReport } from '../model/formation.ts';
 import type {
@@ -28,7 +34,7 @@ import type { NodeUse } from '../model/node-use.ts';
 import type { PortFailure, PublishedAddress } from '../model/publish.ts';
 import type { ChildReadings } from '../model/readings.ts';
 import { firstThatFit } from '../model/result-size.ts';
-import type { Summary } from '../model/summary.ts';
+import { isSameExceptLoad, type Summary } from '../model/summary.ts';
 import type { TaskReport } from '../model/task-messages.ts';
 
 /** The observed state of a child. The report of an unchanged instance is the same object. */
@@ -37,6 +43,8 @@ export interface ChildStatus {
   readonly version: number;
   readonly summary: Summary;
   readonly instances: ReadonlyMap<string, InstanceReport>;
+  /** Changes when `instances` does. Undefined: they have to be compared each time. */
+  readonly instancesRevision?: number | undefined;
   /** From a formed cluster. The same object while nothing has changed. */
   readonly formation?: FormationReport | undefined;
   /** Attempts that the parent has leased to the child. An unchanged report is the same object. */
@@ -76,6 +84,9 @@ export type ReceiveResult =
   | { readonly kind: 'nothing' }
   | { readonly kind: 'broken'; readonly reason: string };
 
+/** Room in a hello for what drivers add to it. */
+const HELLO_RESERVE_BYTES = 64 * 1024;
+
 export class UplinkSession {
   readonly #kind: 'node' | 'cluster';
   readonly #software: string;
@@ -87,6 +98,12 @@ export class UplinkSession {
   #sentVersion = 0;
   #sentSummary: Summary | null = null;
   #sentReports = new Map<string, InstanceReport>();
+  /** Undefined: `#sentReports` may differ from the instances. */
+  #sentRevision: number | undefined;
+  /** The instances of the hello that have not been sent yet. */
+  #restOfHello: InstanceReport[] = [];
+  #isNextPartDue = false;
+  #doesParentTakeParts = false;
   #sentFormation: FormationReport | undefined;
   #sentTasks: ReadonlySet<TaskReport> = new Set();
   #sentContents: readonly ContentsReport[] | undefined;
@@ -127,7 +144,11 @@ export class UplinkSession {
     this.#sentUse = this.#sentReadings = undefined;
     this.#lastHeartbeatMs = nowMs;
     this.#noteSent(status);
-    return {
+    this.#sentVersion = status.version;
+    this.#sentReports = new Map(status.instances);
+    this.#sentRevision = status.instancesRevision;
+    this.#isNextPartDue = false;
+    const hello: Hello = {
       type: 'hello',
       protocol: UPLINK_VERSION,
       session,
@@ -136,13 +157,20 @@ export class UplinkSession {
       epoch: status.epoch,
       version: status.version,
       summary: status.summary,
-      instances: [...status.instances.values()],
+      instances: [],
       ...(status.formation ? { formation: status.formation } : {}),
       ...(status.contents ? { contents: [...status.contents] } : {}),
       ...(status.published ? { published: [...status.published] } : {}),
       ...(status.publishedAt ? { publishedAt: [...status.publishedAt] } : {}),
       ...(status.tasks && status.tasks.size > 0 ? { tasks: this.#allTasks(status.tasks) } : {}),
     };
+    const room = this.#doesParentTakeParts
+      ? limits.reportPartBytes
+      : limits.uplinkMessageBytes - HELLO_RESERVE_BYTES - sizeOf(hello); // C6
+    this.#restOfHello = [...status.instances.values()];
+    hello.instances = takePart(this.#restOfHello, room);
+    if (this.#restOfHello.length > 0) hello.more = true;
+    return hello;
   }
 
   linkClosed(): void {
@@ -151,13 +179,17 @@ export class UplinkSession {
 
   desiredReceived(message: DesiredMessage): ReceiveResult {
     if (message.session !== this.#session) return { kind: 'nothing' };
+    if (message.nextPart) {
+      this.#isNextPartDue = this.#restOfHello.length > 0;
+      return { kind: 'nothing' };
+    }
     // The first answer needs no confirmation, because no heartbeat was sent before it.
     this.#hasNewInterval ||= this.#isAnswered && message.heartbeatMs !== this.#heartbeatMs;
     this.#heartbeatMs = message.heartbeatMs;
     // It changes nothing else, and must not count as a whole state that is empty.
     if (message.tasks || message.contents || message.published || message.access)
       return { kind: 'nothing' };
-    this.#isAnswered = true;
+    if (!this.#isAnswered) this.#helloAnswered(message);
     const { epoch, from, to, set, unset, withdrawn, unused, more } = message;
     if (from === 0) this.#partialState = [];
     else if (from !== this.#desiredVersion)
@@ -179,13 +211,49 @@ export class UplinkSession {
     return { kind: 'desired', update };
   }
 
-  /** The report to send now, with all changes. It is empty as a heartbeat. null: send nothing. */
+  #helloAnswered({ takesParts }: DesiredMessage): void {
+    this.#isAnswered = true;
+    this.#doesParentTakeParts = takesParts === true;
+    // An older parent answers the first part. It gets the rest as changes.
+    for (const { id } of this.#restOfHello.splice(0)) {
+      this.#sentReports.delete(id);
+      this.#sentRevision = undefined;
+    }
+  }
+
+  #nextPartOfHello(session: string): Report {
+    this.#isNextPartDue = false;
+    this.#sequence += 1;
+    const changed = takePart(this.#restOfHello, limits.reportPartBytes);
+    return {
+      ...{ type: 'report', session, sequence: this.#sequence, version: this.#sentVersion },
+      ...{ changed, gone: [] },
+      ...(this.#restOfHello.length > 0 ? { more: true } : {}),
+    };
+  }
+
+  /** The changes that fit into one report. They count as sent. */
+  #takeChanges({ instances, instancesRevision }: ChildStatus) {
+    if (instancesRevision !== undefined && instancesRevision === this.#sentRevision)
+      return { changed: [], gone: [], isAll: true };
+    const unsent: InstanceReport[] = [];
+    for (const report of instances.values())
+      if (this.#sentReports.get(report.id) !== report) unsent.push(report);
+    const changed = takePart(unsent, limits.reportPartBytes);
+    for (const report of changed) this.#sentReports.set(report.id, report);
+    const ended = [...this.#sentReports.keys()].filter((id) => !instances.has(id));
+    const gone = takePart(ended, limits.reportPartBytes);
+    for (const id of gone) this.#sentReports.delete(id);
+    const isAll = unsent.length === 0 && ended.length === 0;
+    this.#sentRevision = isAll ? instancesRevision : undefined;
+    return { changed, gone, isAll };
+  }
+
+  /** The report to send now, with the changes. It is empty as a heartbeat. null: send nothing. */
   report(status: ChildStatus, nowMs: number): Report | null {
-    if (this.#session === null || !this.#isAnswered) return null;
-    const changed: InstanceReport[] = [];
-    for (const report of status.instances.values())
-      if (this.#sentReports.get(report.id) !== report) changed.push(report);
-    const gone = [...this.#sentReports.keys()].filter((id) => !status.instances.has(id));
+    if (this.#session === null) return null;
+    if (!this.#isAnswered) return this.#isNextPartDue ? this.#nextPartOfHello(this.#session) : null;
+    const { changed, gone, isAll } = this.#takeChanges(status);
     const formation = status.formation === this.#sentFormation ? undefined : status.formation;
     const tasks = this.#newResults(status.tasks);
     const hasChanges =
@@ -208,11 +276,12 @@ export class UplinkSession {
     const hasNewPublishedAt = status.publishedAt !== this.#sentPublishedAt;
     this.#sequence += 1;
     this.#noteSent(status);
+    if (isAll) this.#sentVersion = status.version; // C5
     const report: Report = {
       type: 'report',
       session: this.#session,
       sequence: this.#sequence,
-      version: status.version,
+      version: this.#sentVersion,
       changed,
       gone,
     };
@@ -258,18 +327,28 @@ export class UplinkSession {
   }
 
   #noteSent(status: ChildStatus): void {
-    this.#sentVersion = status.version;
     this.#sentSummary = status.summary;
     this.#sentFormation = status.formation;
     this.#sentContents = status.contents;
     this.#sentPublished = status.published;
     this.#sentPublishedAt = status.publishedAt;
-    this.#sentReports = new Map(status.instances);
   }
 }
 
-/** Whether both are equal apart from the measured load. */
-export function isSameExceptLoad(a: Summary, b: Summary): boolean {
-  if (a === b) return true;
-  return JSON.stringify({ ...a, load: 0 }) === JSON.stringify({ ...b, load: 0 });
+/** Removes and returns the first items that fit into `roomBytes`, at least one. */
+function takePart<Item>(items: Item[], roomBytes: number): Item[] {
+  let count = 0;
+  let bytes = 0;
+  for (const item of items) {
+    bytes += sizeOf(item) + 1;
+    if (count > 0 && bytes > roomBytes) break;
+    count += 1;
+  }
+  return items.splice(0, count);
+}
+
+/** As JSON in UTF-8, at most: a character beyond ASCII takes up to three bytes. */
+function sizeOf(value: unknown): number {
+  const text = JSON.stringify(value);
+  return text.length + 2 * (text.match(/[^ -~]/g)?.length ?? 0);
 }

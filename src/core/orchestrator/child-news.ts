@@ -1,0 +1,80 @@
+/** What a child has to know beside its assignments, and has not been sent in this session. */
+import { hasFeature } from '../model/features.ts';
+import type { Formation } from '../model/formation.ts';
+import type { LabelChanges } from '../model/labels.ts';
+import { formationFor, formationVersion } from './child-formations.ts';
+import { imageRetentionOf } from './cleanup.ts';
+import type { OrchestratorContext } from './context.ts';
+import type { ChildNews } from './desired.ts';
+import type { ObservedChild } from './observed-child.ts';
+import type { ChildState } from './records.ts';
+
+/**
+ * It counts as sent. `orchestrators`: the addresses of the replicas, with the answer to a hello and
+ * after changes.
+ */
+export function newsFor(
+  context: OrchestratorContext,
+  member: ChildState,
+  link: ObservedChild,
+  orchestrators: readonly string[] | null,
+): ChildNews | null {
+  const labels = newLabels(context, member, link);
+  const formation = newFormationFor(context, member, link);
+  const gossip = context.gossip.newSettingsFor(member.record.name, link);
+  const imageRetentionMs = newImageRetention(context, link);
+  const isNothingNew =
+    labels === null && formation === null && gossip === null && imageRetentionMs === undefined;
+  if (!orchestrators && isNothingNew) return null;
+  if (gossip) link.sentGossip = gossip;
+  if (imageRetentionMs !== undefined) link.sentImageRetentionMs = imageRetentionMs;
+  const takesParts = member.record.kind === 'cluster' && hasFeature(link.software, 'scale');
+  return {
+    ...(orchestrators && takesParts ? { takesParts } : {}),
+    ...(orchestrators?.length ? { orchestrators: [...orchestrators] } : {}),
+    ...(labels ? { labels } : {}),
+    ...(formation ? { formation } : {}),
+    ...(gossip ? { gossip } : {}),
+    ...(imageRetentionMs === undefined ? {} : { imageRetentionMs }),
+  };
+}
+
+/** Undefined if the child knows it, or cannot use it. */
+export function newImageRetention(
+  context: OrchestratorContext,
+  link: ObservedChild,
+): number | null | undefined {
+  const retentionMs = imageRetentionOf(context.state);
+  const isKnown = link.sentImageRetentionMs === retentionMs;
+  return isKnown || !hasFeature(link.software, 'pool') ? undefined : retentionMs;
+}
+
+/** Null if the child knows its labels, or cannot use them. */
+function newLabels(
+  context: OrchestratorContext,
+  { labels, record }: ChildState,
+  link: ObservedChild,
+): LabelChanges | null {
+  if (link.sentLabels === labels || record.kind !== 'node') return null;
+  if (!hasFeature(link.software, 'pool')) return null;
+  link.sentLabels = labels;
+  // It may have refused a service because of a missing label.
+  context.observations.roomChanged(record.name, context.nowMs);
+  return labels ?? {};
+}
+
+/** Null if the child knows it already. */
+function newFormationFor(
+  context: OrchestratorContext,
+  member: ChildState,
+  link: ObservedChild,
+): Formation | null {
+  const formation = formationFor(context, member);
+  // All nodes of a formed cluster understand it, or they would not be there.
+  const isUnderstood = member.record.kind === 'cluster' || hasFeature(link.software, 'pool');
+  if (formation === null || !isUnderstood) return null;
+  const version = formationVersion(formation);
+  if (version === link.sentFormation) return null;
+  link.sentFormation = version;
+  return formation;
+}

@@ -1,0 +1,75 @@
+/**
+ * The summary that a cluster reports to its parent. A large cluster collects the changes of its
+ * children, so that the load of the parent does not depend on their number (ADR 0046).
+ *
+ * Invariants:
+ *  T3. Between two versions of its desired state, a large cluster makes at most one summary in
+ *      `limits.largeClusterReportMs`.
+ *  T4. A summary is marked as incomplete unless its merge began in this session, and after the
+ *      children were known. Otherwise the parent would stop services for lack of suitable nodes.
+ */
+import { limits } from '../base/limits.ts';
+import { mergeSummaries } from '../capacity/summaries.ts';
+import { SummaryTree } from '../capacity/summary-tree.ts';
+import type { Summary } from '../model/summary.ts';
+import { isSameExceptLoad } from '../model/summary.ts';
+import type { Candidate } from '../placement/requirement.ts';
+
+/** A smaller change of the load alone makes no new summary. */
+const LOAD_STEP = 0.05;
+
+export class ClusterSummary {
+  readonly #tree = new SummaryTree();
+  #merged = mergeSummaries([]);
+  #marked: Summary | null = null;
+  #hasChanged = true;
+  #begunAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether the children were known when the last merge of this session began. Null: none has. */
+  #wasSettled: boolean | null = null;
+  #isComplete = false;
+
+  /** Whether a change that was last reported at `reportedAtMs` has to wait for further ones. */
+  hasToWait(reportedAtMs: number, nowMs: number): boolean {
+    const isLarge = this.#merged.nodes > limits.smallClusterNodes;
+    return isLarge && Math.abs(nowMs - reportedAtMs) < limits.largeClusterReportMs;
+  }
+
+  capacityChanged(): void {
+    this.#hasChanged = true;
+  }
+
+  /** The parent no longer subtracts what it has assigned, so it needs the next change at once. */
+  versionChanged(): void {
+    this.#begunAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  sessionOpened(): void {
+    this.#wasSettled = null;
+    this.#isComplete = false;
+  }
+
+  /** The same object as long as the summary is the same. `settled`: the children are known. */
+  current(nowMs: number, settled: boolean, candidates: () => readonly Candidate[]): Summary {
+    const isDue =
+      this.#hasChanged && !this.#tree.isMerging && !this.hasToWait(this.#begunAtMs, nowMs);
+    if (isDue || settled !== this.#wasSettled) {
+      this.#hasChanged = false;
+      this.#wasSettled = settled;
+      const able = candidates().filter(({ connected, cordoned }) => connected && !cordoned);
+      if (this.#tree.begin(able)) this.#begunAtMs = nowMs;
+    }
+    const fresh = this.#tree.isMerging ? this.#tree.advance() : null;
+    if (fresh) this.#take(fresh);
+    this.#isComplete = settled && (this.#isComplete || fresh !== null);
+    if (this.#isComplete) return this.#merged;
+    this.#marked ??= { ...this.#merged, isIncomplete: true };
+    return this.#marked;
+  }
+
+  #take(fresh: Summary): void {
+    const before = this.#merged;
+    if (Math.abs(fresh.load - before.load) < LOAD_STEP && isSameExceptLoad(fresh, before)) return;
+    this.#merged = fresh;
+    this.#marked = null;
+  }
+}
