@@ -30,6 +30,8 @@ export interface BenchContext {
   readonly replicas: number;
   /** Number of sites in `upgrade`. */
   readonly sites: number;
+  /** The most nodes in `scale`. */
+  readonly nodes: number;
   /** Saves a plot as `NAME.svg`. The results page shows it below the table. */
   readonly savePlot: (name: string, title: string, svg: string) => void;
 }

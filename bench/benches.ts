@@ -36,6 +36,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./everywhere.ts')).everywhere,
   },
   {
+    name: 'scale',
+    summary: 'load of each level of a tree with up to 100,000 nodes, on virtual time',
+    load: async () => (await import('./scale.ts')).scale,
+  },
+  {
     name: 'dashboard',
     summary: 'time until the dashboard shows its first view over a slow link',
     load: async () => (await import('./dashboard.ts')).dashboard,

@@ -13,6 +13,7 @@ npm run bench -- NAME [NAME ...]         run them; "all" runs every benchmark
   --minutes N      duration of the idle measurement of footprint (default 10)
   --replicas N     replicas of the orchestrator with 1 to 30 workers in footprint (default 1)
   --sites N        sites in upgrade (default 20, which need about 6 GB of memory)
+  --nodes N        the most nodes in scale (default 100000, which need about 3 GB of memory)
 `;
 
 async function main(): Promise<number> {
@@ -23,6 +24,7 @@ async function main(): Promise<number> {
       record: { type: 'boolean', default: false },
       minutes: { type: 'string', default: '10' },
       replicas: { type: 'string', default: '1' },
+      nodes: { type: 'string', default: '100000' },
       sites: { type: 'string', default: '20' },
     },
   });
@@ -33,6 +35,8 @@ async function main(): Promise<number> {
     throw new Error('--replicas: expected a number from 1 to 7');
   const sites = Number(values.sites);
   if (!Number.isInteger(sites) || sites < 1) throw new Error('--sites: expected a whole number');
+  const nodes = Number(values.nodes);
+  if (!(nodes >= 1_000)) throw new Error('--nodes: expected a number of at least 1000');
   if (positionals.length === 0) {
     const width = Math.max(...benches.map(({ name }) => name.length));
     for (const { name, summary } of benches)
@@ -50,7 +54,7 @@ async function main(): Promise<number> {
       logProgress(`${title}: ${writePlot(file, svg, values.record)}`);
       plots.push({ file, title });
     };
-    const figures = await bench.run({ logProgress, idleMinutes, replicas, sites, savePlot });
+    const figures = await bench.run({ logProgress, idleMinutes, replicas, nodes, sites, savePlot });
     const report = { ...header, figures, plots };
     if (values.record) saveReport(report);
     process.stdout.write(values.json ? `${JSON.stringify(report)}\n` : `${formatTable(report)}\n`);

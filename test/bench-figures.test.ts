@@ -3,6 +3,7 @@ import { figure, meanFigure, p95 } from '../bench/bench.ts';
 import { benches } from '../bench/benches.ts';
 import { computeDecisionTimes } from '../bench/group/phases.ts';
 import type { TraceEvent } from '../bench/group/trace.ts';
+import { exponentOfGrowth } from '../bench/plot/growth.ts';
 import { scaleOf } from '../bench/plot/scale.ts';
 import { decodePut, encodePut } from '../bench/put/put-message.ts';
 
@@ -24,6 +25,11 @@ describe('the figures of a benchmark', () => {
       goal: '≤ 5',
     });
     expect(figure({ name: 'wait', unit: 's', goal }, [5.1])).toMatchObject({ met: false });
+  });
+
+  it.each([0, 1, 2])('grow with the exponent %i', (exponent) => {
+    const points = [10, 100, 5_000].map((size) => [size, 7 * size ** exponent] as const);
+    expect(exponentOfGrowth(points)).toBe(exponent);
   });
 
   it('use one of the samples as a percentile', () => {
