@@ -264,6 +264,13 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       await expect(run(unknown)).rejects.toThrow(/NET_ADMN/);
     });
 
+    it('creates device files only with the capability MKNOD', async () => {
+      const command = 'mknod /disk b 8 0 2> /dev/null && echo made || echo refused';
+      expect(await run(requestOf('a-1', {}), command)).toBe('refused');
+      const capabilities = { add: ['MKNOD'] };
+      expect(await run(requestOf('a-2', { capabilities }), command)).toBe('made');
+    });
+
     it('has folders in memory, with a limit, for any user', async () => {
       const fields = { user: '1000', tmpfs: [{ path: '/new', size: '1Mi' }] };
       const fill = 'head -c 2000000 /dev/zero > /new/a 2>/dev/null; wc -c < /new/a';

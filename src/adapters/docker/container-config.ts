@@ -126,8 +126,9 @@ export function containerConfig(
     [FINGERPRINT_LABEL]: fingerprint,
     ...(request.note === undefined ? {} : { [NOTE_LABEL]: request.note }),
   };
-  // Not in the fingerprint: its introduction must not restart existing containers.
-  const HostConfig = { ...body.HostConfig, OomScoreAdj: limits.instanceOomScore };
+  // Not in the fingerprint: their introduction must not restart existing containers.
+  const CapDrop = droppedCapabilities(spec);
+  const HostConfig = { ...body.HostConfig, CapDrop, OomScoreAdj: limits.instanceOomScore };
   // Neither are secrets: labels are shown to more people than the environment.
   const Env = wordsOf({ ...secrets?.env, ...env });
   const whole = { ...body, Env, HostConfig, Labels: labels };
@@ -182,6 +183,16 @@ function hostAccessOf({ capabilities, hostNetwork, tmpfs }: ContainerSpec): obje
     ...(capabilities && { CapAdd: capabilities.add, CapDrop: capabilities.drop }),
     ...(hostNetwork && { NetworkMode: 'host' }),
   };
+}
+
+/**
+ * With MKNOD, a container could create a file for the node's disk in a volume, and a process could
+ * open that file later. Podman drops it too.
+ */
+function droppedCapabilities({ capabilities }: ContainerSpec): readonly string[] {
+  const { add = [], drop = [] } = capabilities ?? {};
+  const isNamed = [...add, ...drop].some((name) => /^(CAP_)?(ALL|MKNOD)$/.test(name));
+  return isNamed ? drop : [...drop, 'MKNOD'];
 }
 
 function wordsOf(env: Readonly<Record<string, string>>): string[] {
