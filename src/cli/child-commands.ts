@@ -65,8 +65,8 @@ export function registerChildCommands(
     },
   );
   registerDrain(group, shell, kind, example);
+  registerLabel(group, shell, kind, example);
   if (kind === 'node') {
-    registerLabel(group, shell, example);
     verb(
       'promote',
       'Makes a learner a voter, as soon as it has received the whole log.',
@@ -120,23 +120,34 @@ function registerDrain(group: Command, shell: Shell, kind: ChildKind, example: s
   );
 }
 
-function registerLabel(group: Command, shell: Shell, example: string): void {
+const LABEL_HELP = {
+  node: {
+    text: 'They go before those of `tendril up --label`. No node can claim a label that begins with trusted/.',
+    example: 'site=north old-',
+  },
+  cluster: {
+    text: 'They begin with trusted/. Such a label of a node counts here only if its cluster has it too.',
+    example: 'trusted/zone=pci',
+  },
+};
+
+function registerLabel(group: Command, shell: Shell, kind: ChildKind, example: string): void {
+  const help = LABEL_HELP[kind];
   const label = group
     .command('label')
     .description(
-      'Changes labels of the node while it runs: KEY=VALUE sets one, KEY- removes one. ' +
-        'They count more than those of `tendril up --label`.',
+      `Changes labels of the ${kind} while it runs: KEY=VALUE sets one, KEY- removes one. ${help.text}`,
     )
-    .argument('<name>', 'name of the node')
+    .argument('<name>', `name of the ${kind}`)
     .argument('<labels...>', 'KEY=VALUE or KEY-');
-  addExamples(label, `tendril node label ${example} site=north old-`).action(
+  addExamples(label, `tendril ${kind} label ${example} ${help.example}`).action(
     async (written: string, words: string[], _flags: unknown, called: Command) => {
-      const name = nameOf('node', written);
+      const name = nameOf(kind, written);
       const labels = Object.fromEntries(words.map(parseLabelChange));
       const { effect } = await withClient(shell, called, (client) =>
-        client.labelNode(name, labels),
+        client.label(kind, name, labels),
       );
-      shell.stdout.write(`node/${name} ${effect === 'unchanged' ? 'unchanged' : 'labelled'}\n`);
+      shell.stdout.write(`${kind}/${name} ${effect === 'unchanged' ? 'unchanged' : 'labelled'}\n`);
     },
   );
 }

@@ -151,7 +151,7 @@ function oneChildRoutes(api: Api, context: RouteContext, kind: Kind): void {
     return submit(request, own);
   };
   writeRoutes(api, kind, parts, write);
-  if (kind === 'node') labelRoute(api, parts, write);
+  labelRoute(api, kind, parts, write);
 }
 
 const config = {
@@ -235,13 +235,18 @@ function writeRoutes(
   );
 }
 
-function labelRoute(api: Api, { path, tags, params }: ChildRouteParts, write: WriteChild): void {
+function labelRoute(
+  api: Api,
+  kind: Kind,
+  { path, tags, params, operation }: ChildRouteParts,
+  write: WriteChild,
+): void {
   api.post(
     `${path}/labels`,
     {
       schema: {
-        operationId: 'labelNode',
-        summary: 'Changes labels of a node while it runs',
+        operationId: `label${operation}`,
+        summary: `Changes labels of a ${kind} while it runs`,
         tags,
         params,
         body: labelNodeBodySchema,

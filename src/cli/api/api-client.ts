@@ -250,8 +250,8 @@ export class ApiClient {
     return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/drain`, { draining });
   }
 
-  labelNode(name: string, labels: LabelChanges): Promise<ApplyOutcome> {
-    return this.#write(outcomeSchema, 'POST', `${childPath('node', name)}/labels`, { labels });
+  label(kind: ChildKind, name: string, labels: LabelChanges): Promise<ApplyOutcome> {
+    return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/labels`, { labels });
   }
 
   removeChild(kind: ChildKind, name: string): Promise<ApplyOutcome> {

@@ -1,4 +1,4 @@
-/** `tendril cluster list | cordon | uncordon | drain | remove` */
+/** `tendril cluster list | cordon | uncordon | drain | label | remove` */
 import type { Command } from 'commander';
 import { registerChildCommands } from '../child-commands.ts';
 import type { Shell } from '../shell.ts';

@@ -1,4 +1,5 @@
 /** Which children of an orchestrator may have nodes that a selector selects. */
+import { isTrustedLabel } from '../model/labels.ts';
 import { type Summary, type SummaryGroup, UNCLEAR } from '../model/summary.ts';
 import { labelsOfNode } from './pool.ts';
 import {
@@ -42,6 +43,7 @@ export function mayMatch(
   if (child.kind === 'node') return matches(select, labelsIn(child));
   const isUnclear = (key: string): boolean =>
     !Object.hasOwn(labels, key) &&
+    !isTrustedLabel(key) &&
     (OF_SINGLE_NODES.includes(key) ||
       unclearLabels.includes(key) ||
       unclearLabels.includes(UNCLEAR) ||

@@ -8,6 +8,7 @@
  * could not apply it.
  */
 import { isImageArchive } from './container.ts';
+import { isTrustedLabel } from './labels.ts';
 import type { ClientRequest } from './requests.ts';
 import { imageLoginOf } from './secrets.ts';
 import type { ServiceSpec } from './service.ts';
@@ -211,6 +212,7 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
     case 'beginVolumeDeletion':
       return ['operations'];
     case 'labelNode':
+      return Object.keys(request.labels).some(isTrustedLabel) ? ['access'] : ['pool'];
     case 'applyTopologies':
     case 'promoteTopology':
     case 'revertTopology':

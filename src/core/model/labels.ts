@@ -30,3 +30,10 @@ export function withChanges(announced: Labels, changes: LabelChanges): Record<st
   const kept = Object.entries(announced).filter(([key]) => !Object.hasOwn(changes, key));
   return Object.fromEntries([...changed, ...kept].slice(0, limits.labels));
 }
+
+/** Only a request to the orchestrator sets such a label. No node or cluster can claim it. */
+export const TRUSTED_PREFIX = 'trusted/';
+
+export function isTrustedLabel(key: string): boolean {
+  return key.startsWith(TRUSTED_PREFIX);
+}

@@ -73,7 +73,7 @@ export type ClientRequest =
   | { readonly type: 'cordonChild'; readonly child: string; readonly cordoned: boolean }
   /** Cordons a child and moves its instances away, or stops moving them. The cordon stays. */
   | { readonly type: 'drainChild'; readonly child: string; readonly draining: boolean }
-  /** Changes labels of a node. They count more than those that it announces. */
+  /** Changes labels of a node, or trusted labels of a cluster. They go before announced ones. */
   | { readonly type: 'labelNode'; readonly node: string; readonly labels: LabelChanges }
   /** Keeps instances away from a volume while its child deletes the data. */
   | {

@@ -2,6 +2,7 @@
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits.ts';
 import { ok } from '../base/result.ts';
+import { isTrustedLabel, TRUSTED_PREFIX } from '../model/labels.ts';
 import { STOP_EVENT } from '../model/views.ts';
 import { admit, findToken, storeToken } from './admission.ts';
 import { removeReplica, replicaNamed } from './apply-replicas.ts';
@@ -63,7 +64,12 @@ export const drainChild: RequestHandler<'drainChild'> = (state, { child, drainin
 
 export const labelNode: RequestHandler<'labelNode'> = (state, { node, labels }, changes) => {
   const member = state.children.get(node);
-  if (member?.record.kind !== 'node') return refuseRequest('not_found', `node ${node}`);
+  if (!member) return refuseRequest('not_found', `node ${node}`);
+  if (member.record.kind === 'cluster' && !Object.keys(labels).every(isTrustedLabel))
+    return refuseRequest(
+      'invalid_request',
+      `the labels of a cluster begin with ${TRUSTED_PREFIX}; give other labels to its nodes`,
+    );
   const changed = { ...member.labels, ...labels };
   if (Object.keys(changed).length > limits.labels)
     return refuseRequest('limit_reached', `${limits.labels} changed labels of ${node}`);

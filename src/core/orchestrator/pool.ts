@@ -3,6 +3,7 @@ import { labelsOfNode } from '../formation/pool.ts';
 import type { PoolMember } from '../formation/pool-member.ts';
 import type { FormationView } from './child-formations.ts';
 import type { NodeHolder } from './formations.ts';
+import { summaryOf } from './node-labels.ts';
 
 /** `taken`: nodes that are being reserved now. */
 export function poolMembers({
@@ -10,10 +11,12 @@ export function poolMembers({
   state,
   taken,
 }: FormationView & { readonly taken?: ReadonlyMap<string, NodeHolder> | undefined }): PoolMember[] {
-  return [...state.children.values()].flatMap(({ record }) => {
+  return [...state.children.values()].flatMap((member) => {
+    const { record } = member;
     if (!record.isFree) return [];
     const { name, publicKeyFingerprint } = record;
-    const summary = observations.children.get(name)?.summary ?? null;
+    const link = observations.children.get(name);
+    const summary = link ? summaryOf(member, link) : null;
     const holder = taken?.get(name) ?? state.formations.holderOf(name);
     return [
       {

@@ -10,6 +10,7 @@
 import { distanceKm, leastDistanceKm } from '../capacity/geo.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
 import { type Feature, hasFeature, versionOf } from '../model/features.ts';
+import { isTrustedLabel } from '../model/labels.ts';
 import { type SummaryGroup, UNCLEAR } from '../model/summary.ts';
 import { nameOfVariant, type Variant } from '../model/variant-schema.ts';
 import { distanceText } from './amounts.ts';
@@ -219,6 +220,7 @@ function labelConstraint(key: string, value: string): GroupConstraint {
       if (actual === value) return YES;
       // Not `!== undefined`: "constructor" is a legal key, which every object inherits.
       if (typeof actual === 'string' || unclearLabels.length === 0) return NO;
+      if (isTrustedLabel(key)) return NO; // or a child could claim it by being unclear
       return unclearLabels.includes(key) || unclearLabels.includes(UNCLEAR) ? MAYBE : NO;
     },
     reason: (groups, kind) => {
@@ -226,7 +228,8 @@ function labelConstraint(key: string, value: string): GroupConstraint {
         Object.hasOwn(labels, key) ? (labels[key] ?? []) : [],
       );
       const present = others.length > 0 ? ` (has ${listOf(others)})` : '';
-      return `has no ${kind === 'node' ? '' : 'node with '}label ${key}=${value}${present}`;
+      const rule = kind === 'cluster' && isTrustedLabel(key) ? ', or lacks this label itself' : '';
+      return `has no ${kind === 'node' ? '' : 'node with '}label ${key}=${value}${present}${rule}`;
     },
   };
 }
