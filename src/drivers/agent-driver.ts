@@ -137,7 +137,8 @@ export class AgentDriver {
       artifacts: this.artifacts,
       devices: this.#devices,
       free: () => this.core.freeForTasks,
-      changed: (room, reports) => this.#handle({ type: 'tasksChanged', room, reports }),
+      instanceTenants: () => this.core.tenants,
+      changed: (status) => this.#handle({ type: 'tasksChanged', ...status }),
       failed: this.#failed,
     });
     this.#contents = new NodeContentsDriver({

@@ -38,7 +38,8 @@ function driverOf(runtime: Partial<Runtime>, secretFiles: Partial<typeof noSecre
       },
       devices: { claim: async () => undefined, release: async () => {}, variablesOf: () => ({}) },
       free: () => ({ cpuMilli: 1_000, memoryBytes: 2 ** 30, diskBytes: 2 ** 30 }),
-      changed: (_, reports) => {
+      instanceTenants: () => null,
+      changed: ({ reports }) => {
         const report = reports.get(ID);
         if (report?.outcome !== undefined) done(report);
       },

@@ -11,14 +11,14 @@ import type { FileBlob } from '../core/model/artifact.ts';
 import { CodedError, type ErrorCode } from '../core/model/errors.ts';
 import type { Assignment } from '../core/model/messages.ts';
 import type { RuntimeName, ServiceSpec } from '../core/model/service.ts';
-import type { ResourceVector } from '../core/model/summary.ts';
-import type { TaskOrders, TaskReport } from '../core/model/task-messages.ts';
+import type { TaskOrders } from '../core/model/task-messages.ts';
 import type { PlaceValues } from '../core/model/templates.ts';
 import {
   type FoundTask,
   type NodeTaskEffect,
   type NodeTaskInput,
   NodeTasks,
+  type NodeTasksInit,
   type TaskExit,
   type TaskNote,
 } from '../core/tasks/node-tasks.ts';
@@ -35,18 +35,15 @@ import { type ObjectSocketSupport, ObjectSockets } from './object-sockets.ts';
 import { OutputReader } from './output-reader.ts';
 import { Retries } from './retries.ts';
 import { SecretOpener, type SecretOpenerComponents } from './secret-opener.ts';
-import { TaskReporter } from './task-reporter.ts';
+import { type TaskListener, TaskReporter } from './task-reporter.ts';
 import { WakeTimer } from './wake-timer.ts';
 
 /** What the agent of the node offers. */
-export interface TaskHost {
+export interface TaskHost extends Omit<NodeTasksInit, 'outputsKept'>, TaskListener {
   /** For the templates of tasks. */
   readonly node: PlaceValues;
   readonly artifacts: Pick<ArtifactLoader, 'place' | 'keep' | 'fetch'>;
   readonly devices: Pick<NodeDevices, 'claim' | 'release' | 'variablesOf'>;
-  /** What services leave free. */
-  free(): ResourceVector;
-  changed(room: ResourceVector, reports: ReadonlyMap<string, TaskReport>): void;
   failed(error: Error): void;
 }
 
@@ -111,7 +108,7 @@ export class TaskDriver {
     const { clock, host, logger, runtimes, secrets } = components;
     this.#components = components;
     this.#runtimes = new Map(runtimes.map((runtime) => [runtime.name, runtime]));
-    this.#core = new NodeTasks({ free: () => host.free(), outputsKept: limits.taskOutputs });
+    this.#core = new NodeTasks({ ...host, outputsKept: limits.taskOutputs });
     this.#secrets = new SecretOpener(secrets);
     this.#complete = assignmentCompleter(host.node, this.#secrets, (task) =>
       host.devices.variablesOf(task),

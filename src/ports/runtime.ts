@@ -57,6 +57,8 @@ export interface Detection {
   readonly detail: string;
   /** For the administrator of the node, for example if instances can read tendril's files. */
   readonly warning?: string;
+  /** Its instances run as the user of tendril. */
+  readonly isUnisolated?: true;
 }
 
 /** The opened secrets of an instance. */

@@ -117,7 +117,6 @@ export async function startAgent(
     runtimes.map(async (runtime) => ({ name: runtime.name, ...(await runtime.detect()) })),
   );
   for (const warning of warningsOf(detections)) logger.warn({}, warning);
-  const available = detections.flatMap((runtime) => (runtime.available ? runtime.name : []));
   const removedOutputs = new FileRemovedOutputs(clock, join(settings.machine.directory, 'removed'));
   const connections = new AgentConnections(components, {
     agent: () => driver.core,
@@ -138,7 +137,7 @@ export async function startAgent(
     { ...components, cleaner, images, migrations, removedOutputs, services: connections.support },
     settings,
     runtimes,
-    available,
+    detections,
   );
   try {
     await driver.start();
@@ -198,7 +197,7 @@ async function createDriver(
   },
   settings: AgentSettings,
   runtimes: readonly Runtime[],
-  available: readonly Runtime['name'][],
+  detections: readonly (Detection & Pick<Runtime, 'name'>)[],
 ): Promise<AgentDriver> {
   const { profile, machine, keyPem, software, onStreamRequest, onFailure } = settings;
   const { directory } = machine;
@@ -243,7 +242,8 @@ async function createDriver(
       name: profile.name,
       software,
       architecture: inventory.architecture,
-      runtimes: available,
+      runtimes: detections.flatMap(({ available, name }) => (available ? name : [])),
+      isUnisolated: detections.some(({ isUnisolated }) => isUnisolated),
       labels: labelsOf(profile, inventory),
       position: profile.position,
       total: {

@@ -24,5 +24,5 @@ export async function detectLauncher(
   const detail = `${detection.detail}; ${describeLimits()}`;
   return isIsolated
     ? { available: true, detail: `${detail}; ${protection.detail}` }
-    : { available: true, detail, warning: protection.detail };
+    : { available: true, detail, warning: protection.detail, isUnisolated: true };
 }

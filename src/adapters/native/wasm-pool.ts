@@ -2,7 +2,7 @@
  * The warm processes of a node, its runners (ADR 0037). Each is an instance of the supervisor, with
  * a user id and control groups of its own, and runs one task at a time.
  *
- *  W1. Tasks share a runner only if they have the same module, user and resources.
+ *  W1. Tasks share a runner only if they have the same namespace, module, user and resources.
  *  W2. While tasks wait, the number of their runners doubles from time to time. It exceeds the
  *      number of cores only if no task has ended meanwhile. So short tasks need few runners, and
  *      long ones run side by side.
@@ -10,6 +10,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { availableParallelism } from 'node:os';
+import { scopeOfAttempt } from '../../core/access/scopes.ts';
 import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -81,8 +82,10 @@ export class WasmPool {
   }
 
   /** A runner for one task, until `release` or `end`. Rejects with a CodedError. */
-  take(spec: WasmSpec, module: PlacedArtifact): Promise<WasmRunner> {
-    const key = JSON.stringify([module, spec.module, spec.user, spec.isolation, spec.resources]);
+  take(task: string, spec: WasmSpec, module: PlacedArtifact): Promise<WasmRunner> {
+    const { isolation, resources, user } = spec;
+    const scope = scopeOfAttempt(task);
+    const key = JSON.stringify([scope, module, spec.module, user, isolation, resources]);
     const group: RunnerGroup = this.#groups.get(key) ?? {
       ...{ key, spec, module },
       ...{ waiters: [], members: new Set(), cancelGrowth: null },

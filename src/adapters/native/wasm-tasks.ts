@@ -165,7 +165,7 @@ export class WasmTasks implements Runtime {
     const artifacts = request.artifacts?.filter(
       ({ path }) => normalize(path) !== normalize(spec.module),
     );
-    const runner = await this.#pool.take(spec, module);
+    const runner = await this.#pool.take(task.id, spec, module);
     try {
       runner.send(await task.prepare({ ...request, artifacts }, runner, this.#nodeUid));
     } catch (error) {

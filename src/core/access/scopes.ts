@@ -28,6 +28,11 @@ export function scopeOfRun(id: string): Scope {
   return { namespace: namespaceOfId(id), level: Math.ceil(levelOf(id) / 2) };
 }
 
+/** `id`: `RUN.PART.ATTEMPT`. */
+export function scopeOfAttempt(id: string): Scope {
+  return scopeOfRun(id.replace(/\.\d+\.\d+$/, ''));
+}
+
 /** `key`: of an object, or a pattern of keys. */
 export function scopeOfObject(key: string): Scope {
   const { level, name } = splitLevel(namespaceOfKey(key));

@@ -30,6 +30,7 @@
  *  E7. Every failure of an instance is a state of that instance.
  *  E8. An instance starts only when no other one is left that has the same volumes.
  */
+import type { Tenant } from '../access/tenants.ts';
 import { unreachable } from '../base/assert.ts';
 import type { Random } from '../base/prng.ts';
 import type { Assignment, DesiredMessage, InstanceReport } from '../model/messages.ts';
@@ -91,11 +92,16 @@ export class Agent {
     return this.#resources.freeForTasks();
   }
 
-  /** The state of each instance, by id. */
+  /** Null: the node isolates processes. */
+  get tenants(): readonly Tenant[] | null {
+    return this.#resources.tenants();
+  }
+
   get isDiskFull(): boolean {
     return this.#resources.isDiskFull;
   }
 
+  /** The state of each instance, by id. */
   get reports(): ReadonlyMap<string, InstanceReport> {
     return this.#parent.latest;
   }
@@ -161,6 +167,7 @@ export class Agent {
         return;
       case 'tasksChanged':
         this.#resources.taskRoom = input.room;
+        this.#resources.taskTenants = input.tenants ?? [];
         this.#parent.taskReports = input.reports;
         return;
       case 'contentsChanged':

@@ -3,6 +3,7 @@
  * driver shall do. The driver carries out the effects of one input in their order.
  */
 
+import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
 import type { DeviceReport } from '../model/devices.ts';
 import type { CheckKind } from '../model/health.ts';
@@ -96,6 +97,7 @@ export type AgentInput =
       readonly type: 'tasksChanged';
       readonly room: ResourceVector;
       readonly reports: ReadonlyMap<string, TaskReport>;
+      readonly tenants?: readonly Tenant[];
     }
   /** All configs and secrets that the node has as files. */
   | { readonly type: 'contentsChanged'; readonly reports: readonly ContentsReport[] }

@@ -4,6 +4,8 @@
  * Holds E5: an assignment that needs more than is free is refused.
  */
 
+import { scopeOfInstance } from '../access/scopes.ts';
+import { hasOtherTenant, OTHER_TENANT, type Tenant } from '../access/tenants.ts';
 import { countDevices, findScarceKind } from '../capacity/device-counts.ts';
 import { distanceKm } from '../capacity/geo.ts';
 import { summaryOfNode } from '../capacity/summaries.ts';
@@ -24,6 +26,8 @@ export interface NodeDescription {
   readonly labels: Readonly<Record<string, string>>;
   readonly position: Position | undefined;
   readonly total: ResourceVector;
+  /** Whether processes run as the user of tendril. */
+  readonly isUnisolated?: boolean | undefined;
 }
 
 /** Smaller changes of the load make no new summary. */
@@ -44,6 +48,7 @@ export class NodeResources {
   #load = 0;
   /** What tasks reserve. No instance gets it. */
   taskRoom: ResourceVector = ZERO;
+  taskTenants: readonly Tenant[] = [];
   // As measured, but only large changes are kept: each one is reported to the parent.
   #freeDiskBytes = Number.POSITIVE_INFINITY;
   #roundTripMs: number | undefined;
@@ -110,7 +115,11 @@ export class NodeResources {
   }
 
   /** The same, whether or not its runtime and its devices are available. */
-  lackOfCapacityFor({ spec }: Assignment): string | null {
+  lackOfCapacityFor(assignment: Assignment): string | null {
+    const { spec } = assignment;
+    const tenants = this.tenants();
+    if (tenants && hasOtherTenant(tenantOf(assignment), [...tenants, ...this.taskTenants]))
+      return OTHER_TENANT;
     const need = withDevices(requirementOf(spec), undefined);
     const free = this.#free();
     if (need.cpuMilli > free.cpuMilli)
@@ -122,6 +131,14 @@ export class NodeResources {
       if (user) return `host port ${port.protocol}/${port.hostPort} is used by ${user.id}`;
     }
     return null;
+  }
+
+  /** Its instances, for HA4. Null: the node isolates processes. */
+  tenants(): Tenant[] | null {
+    if (!this.#node.isUnisolated) return null;
+    return [...this.#instances.values()].flatMap(({ assignment, reservesResources }) =>
+      reservesResources ? tenantOf(assignment) : [],
+    );
   }
 
   /** The same object as before while nothing has changed but the load, by a little. */
@@ -174,6 +191,10 @@ export class NodeResources {
     const free = subtract(this.#total, reserved);
     return { ...free, diskBytes: Math.min(free.diskBytes, this.#freeDiskBytes) };
   }
+}
+
+function tenantOf({ id, spec }: Assignment): Tenant {
+  return { scope: scopeOfInstance(id), runtime: spec.runtime };
 }
 
 function isDiskFull(freeBytes: number): boolean {

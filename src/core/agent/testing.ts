@@ -27,7 +27,7 @@ export const testNodeInit: AgentInit = {
  * effects.
  */
 export class TestNode {
-  readonly core = new Agent(testNodeInit);
+  readonly core: Agent;
   nowMs = 1_000_000;
   saved: StoredAssignments | null = null;
   effects: AgentEffect[] = [];
@@ -39,7 +39,9 @@ export class TestNode {
     saved: StoredAssignments | null = null,
     found: readonly RecoveredInstance[] = [],
     unready: ReadonlySet<string> = new Set(),
+    init: Partial<AgentInit> = {},
   ) {
+    this.core = new Agent({ ...testNodeInit, ...init });
     this.saved = saved;
     this.step({ type: 'restored', saved, found, unready });
   }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { OTHER_TENANT, type Tenant } from '../access/tenants.ts';
 import { taskSpecSchema, workOf } from '../model/task.ts';
 import type { TaskOrders } from '../model/task-messages.ts';
 import { type NodeTaskEffect, type NodeTaskInput, NodeTasks } from './node-tasks.ts';
@@ -11,8 +12,10 @@ class Node {
   nowMs = 0;
   readonly did: string[] = [];
   freeCpu = 1_000;
+  instances: Tenant[] | null = null;
   readonly core = new NodeTasks({
     free: () => ({ cpuMilli: this.freeCpu, memoryBytes: MEMORY, diskBytes: 0 }),
+    instanceTenants: () => this.instances,
     outputsKept: 2,
   });
 
@@ -159,5 +162,30 @@ describe('the tasks of a node', () => {
     expect(node.did).toContain('removeTask a.0.1');
     expect(node.core.outputOf('a.0.1')).toBeUndefined();
     expect(node.core.outputOf('b.0.1')).toEqual({ id: 'b.0.1', runtime: 'process' });
+  });
+});
+
+describe('HA4: a node that cannot isolate processes', () => {
+  it('runs the tasks of two namespaces one after the other', () => {
+    const node = new Node();
+    node.instances = [];
+    node.lease('shop_a.0.1', 'lab_b.0.1');
+    expect(node.did).toEqual(['startTask shop_a.0.1']);
+    expect(node.core.tenants).toEqual([
+      { scope: { namespace: 'shop', level: 0 }, runtime: 'process' },
+    ]);
+    node.take({ type: 'ended', id: 'shop_a.0.1', exit: DONE });
+    expect(node.did.at(-1)).toBe('startTask lab_b.0.1');
+  });
+
+  it('refuses a task beside an instance of another namespace', () => {
+    const node = new Node();
+    node.instances = [{ scope: { namespace: 'shop', level: 0 }, runtime: 'container' }];
+    node.lease('lab_b.0.1', 'shop_a.0.1.0.1', 'shop_c.0.1');
+    expect(node.did).toEqual(['startTask shop_c.0.1']);
+    expect(node.core.reports.get('lab_b.0.1')).toMatchObject({
+      outcome: 'refused',
+      reason: OTHER_TENANT,
+    });
   });
 });

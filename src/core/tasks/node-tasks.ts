@@ -3,6 +3,8 @@
  * takes too long, and reports each result until the parent has recorded it. Nothing is saved for a
  * task. After a restart, the runtimes still know what was started.
  */
+import { scopeOfAttempt } from '../access/scopes.ts';
+import { hasOtherTenant, OTHER_TENANT, type Tenant } from '../access/tenants.ts';
 import { add, fits, largestOf, requirementOf, subtract, ZERO } from '../capacity/vectors.ts';
 import type { FileBlob } from '../model/artifact.ts';
 import { type Assignment, reportedReason } from '../model/messages.ts';
@@ -72,6 +74,8 @@ const RETURN_AFTER_MS = 2_000;
 /** Room that was not used for this long is free for services again. */
 const ROOM_KEPT_MS = 1_000;
 
+const NO_TENANTS: readonly Tenant[] = [];
+
 interface WaitingTask {
   readonly assignment: Assignment;
   readonly need: ResourceVector;
@@ -91,6 +95,8 @@ interface ActiveTask {
 export interface NodeTasksInit {
   /** What services leave free. */
   readonly free: () => ResourceVector;
+  /** The instances of the node. Null: it isolates processes. */
+  readonly instanceTenants: () => readonly Tenant[] | null;
   /** How many outputs of ended tasks the node keeps. */
   readonly outputsKept: number;
 }
@@ -121,6 +127,12 @@ export class NodeTasks {
   /** What tasks have reserved. It changes rarely, also if many short tasks run. */
   get room(): ResourceVector {
     return largestOf(this.#peak, this.#nextPeak);
+  }
+
+  /** The active tasks, if the node cannot isolate processes (HA4). */
+  get tenants(): readonly Tenant[] {
+    if (this.#init.instanceTenants() === null) return NO_TENANTS;
+    return [...this.#active].map(([id, { runtime }]) => ({ scope: scopeOfAttempt(id), runtime }));
   }
 
   /** The paths of the output files of an active task. */
@@ -256,7 +268,7 @@ export class NodeTasks {
     if (this.#waiting.size === 0) return;
     let free = subtract(this.#init.free(), this.#used);
     for (const [id, { assignment, need, outputs, timeoutMs }] of this.#waiting) {
-      if (!fits(need, free)) continue;
+      if (!fits(need, free) || !this.#admit(assignment)) continue;
       free = subtract(free, need);
       this.#waiting.delete(id);
       this.#used = add(this.#used, need);
@@ -265,6 +277,17 @@ export class NodeTasks {
       this.#active.set(id, { runtime, note, isStarting: true, stopping: null });
       this.#effects.push({ type: 'startTask', assignment, note });
     }
+  }
+
+  /** HA4. A task waits for the tasks of another namespace, but instances do not end. */
+  #admit({ id, spec: { runtime } }: Assignment): boolean {
+    const instances = this.#init.instanceTenants();
+    if (instances === null) return true;
+    const tenant = { scope: scopeOfAttempt(id), runtime };
+    if (!hasOtherTenant(tenant, instances)) return !hasOtherTenant(tenant, this.tenants);
+    this.#waiting.delete(id);
+    this.#report(id, { outcome: 'refused', reason: OTHER_TENANT });
+    return false;
   }
 
   #ended(nowMs: number, id: string, exit: TaskExit): void {

@@ -1,0 +1,31 @@
+/**
+ * Keeps namespaces apart on a node that cannot isolate processes. There a process has the user of
+ * tendril, so it can read the files and secrets of all instances and tasks, also of containers.
+ *
+ *  HA4. While such a node has a process of one namespace, it accepts nothing of another one.
+ */
+import { DEFAULT_NAMESPACE } from '../base/namespaces.ts';
+import type { RuntimeName } from '../model/service.ts';
+import type { Scope } from './principal.ts';
+
+/** An instance or a task on a node. */
+export interface Tenant {
+  readonly scope: Scope;
+  readonly runtime: RuntimeName;
+}
+
+/** It does not name the other namespace, which the reader may not be allowed to see. */
+export const OTHER_TENANT = 'the node cannot isolate processes, and another namespace uses it';
+
+export function hasOtherTenant(tenant: Tenant, present: readonly Tenant[]): boolean {
+  return present.some(
+    ({ runtime, scope }) =>
+      !isSameNamespace(scope, tenant.scope) &&
+      (runtime !== 'container' || tenant.runtime !== 'container'),
+  );
+}
+
+/** The `default` of all levels shared nodes before there were namespaces, and goes on doing so. */
+function isSameNamespace(a: Scope, b: Scope): boolean {
+  return a.namespace === b.namespace && (a.level === b.level || a.namespace === DEFAULT_NAMESPACE);
+}
