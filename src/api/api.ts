@@ -54,6 +54,7 @@ import { formationRoutes } from './routes/formations.ts';
 import { instanceObjectRoutes } from './routes/instance-objects.ts';
 import { instanceRoutes } from './routes/instances.ts';
 import { joiningRoutes } from './routes/joining.ts';
+import { loginRoute } from './routes/login.ts';
 import { nodeConnectionRoutes } from './routes/node-connections.ts';
 import { objectRoutes } from './routes/objects.ts';
 import { operationRoutes } from './routes/operations.ts';
@@ -178,6 +179,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
   };
   systemRoutes(routes, openApiDocument);
   prometheusRoutes(routes, context);
+  loginRoute(routes, context);
   resourceRoutes(routes);
   serviceRoutes(routes);
   resolveRoute(routes);

@@ -11,7 +11,7 @@ import type {
 } from 'fastify';
 import type { ZodTypeProvider } from 'fastify-type-provider-zod';
 import type { Permission } from '../core/access/permissions.ts';
-import type { Principal, Scope } from '../core/access/principal.ts';
+import type { Principal } from '../core/access/principal.ts';
 import type { ProgramObjects } from '../core/artifacts/program-objects.ts';
 import type { limits } from '../core/base/limits.ts';
 import type { BlobReference, FolderFile } from '../core/model/artifact.ts';
@@ -29,6 +29,7 @@ import type {
 } from '../core/model/join.ts';
 import type { ChildPeer } from '../core/model/membership.ts';
 import type { ObjectView } from '../core/model/object.ts';
+import type { OidcClient } from '../core/model/oidc.ts';
 import type { GroupView, ReplicaPeer } from '../core/model/replicas.ts';
 import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
 import type { UpgradeOrder, UpgradeReport } from '../core/model/upgrade.ts';
@@ -169,6 +170,8 @@ export interface ApiComponents {
   /** The name of this orchestrator, and the address of a client, for the audit trail. */
   readonly name?: () => string;
   readonly addressOf?: (request: IncomingMessage) => string;
+  /** undefined: users cannot sign in with OpenID Connect. */
+  readonly oidc?: OidcClient | undefined;
   /** URLs of all replicas. Users receive them with each answer, to try another when one fails. */
   readonly replicaUrls?: (() => readonly string[]) | undefined;
   /** The answer of an instance to Prometheus. Rejects with a CodedError. */
@@ -178,7 +181,7 @@ export interface ApiComponents {
     request: IncomingMessage,
     order: DebugOrder,
     sender: Sender | undefined,
-    isReachable: (scope: Scope) => boolean,
+    principal: Principal,
   ) => Promise<void>;
   /** Handles the requests of the parent before `handler`, as the TLS port does with others. */
   readonly gate?: RequestListener;

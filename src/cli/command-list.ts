@@ -258,6 +258,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/context.ts'),
   },
   {
+    name: 'login',
+    group: 'Command line:',
+    summary: 'sign in with OpenID Connect',
+    load: () => import('./commands/login.ts'),
+  },
+  {
     name: 'completion',
     group: 'Command line:',
     summary: 'print a completion script for your shell',

@@ -6,12 +6,14 @@ import type { UserToken } from '../core/access/access-index.ts';
 import { type Identity, type Principal, principalOfRole } from '../core/access/principal.ts';
 import { limits } from '../core/base/limits.ts';
 import { ok, type Result } from '../core/base/result.ts';
+import { isIdToken, type OidcUser } from '../core/model/oidc.ts';
 import type { ClientRequest, RequestRefusal } from '../core/model/requests.ts';
 import { parseToken } from '../core/model/token.ts';
 import type { TokenUse, TokenView } from '../core/model/views.ts';
 import { accessIndexOf } from '../core/orchestrator/access-state.ts';
 import { checkToken } from '../core/orchestrator/admission.ts';
 import { refuseEscalation } from '../core/orchestrator/escalation.ts';
+import { refuseHostAccess } from '../core/orchestrator/host-requests.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import { refuseRequest } from '../core/orchestrator/request-handler.ts';
 import { tokenViews } from '../core/orchestrator/views.ts';
@@ -19,6 +21,8 @@ import type { Clock } from '../ports/clock.ts';
 
 export interface AuthenticatorComponents {
   readonly clock: Clock;
+  /** Missing: this orchestrator accepts no ID tokens. */
+  readonly oidcUserOf?: (token: string) => Result<OidcUser, RequestRefusal>;
   readonly driver: { readonly core: Pick<Orchestrator, 'isInformed' | 'state'> };
 }
 
@@ -33,7 +37,12 @@ export class Authenticator {
 
   /** `address`: of the client, if this counts as a use of the token. */
   authenticate(tokenText: string, address?: string): Result<Principal, RequestRefusal> {
-    const { clock, driver } = this.#components;
+    const { clock, driver, oidcUserOf } = this.#components;
+    if (oidcUserOf && isIdToken(tokenText)) {
+      const user = oidcUserOf(tokenText);
+      if (!user.ok) return user;
+      return ok(this.principalOf({ name: user.value.name, level: 0, groups: user.value.groups }));
+    }
     const parsed = parseToken(tokenText);
     if (!parsed.ok) return refuseRequest(parsed.error, '');
     const { id, secret } = parsed.value;
@@ -56,7 +65,10 @@ export class Authenticator {
   }
 
   refuseEscalation(principal: Principal, request: ClientRequest): RequestRefusal | null {
-    return refuseEscalation(this.#state, principal, request);
+    const state = this.#state;
+    return (
+      refuseEscalation(state, principal, request) ?? refuseHostAccess(state, principal, request)
+    );
   }
 
   /** The last used first. */

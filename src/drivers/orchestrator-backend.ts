@@ -44,7 +44,7 @@ import { runViews } from '../core/tasks/run-views.ts';
 import { chooseDestination } from '../core/users/choose-destination.ts';
 import type { PolicyModule } from '../ports/policy-module.ts';
 import { locateUser, type UserPositions } from '../ports/user-positions.ts';
-import { Authenticator } from './authenticator.ts';
+import { Authenticator, type AuthenticatorComponents } from './authenticator.ts';
 import { InstanceOutputs, type InstanceOutputsComponents } from './instance-outputs.ts';
 import type { ChangedView } from './orchestrator-driver.ts';
 import { RequestChecker, type RequestCheckerComponents } from './request-checker.ts';
@@ -53,6 +53,7 @@ import { deleteVolume, type VolumeDeletionComponents } from './volume-deletion.t
 
 export interface BackendComponents
   extends Omit<RequestCheckerComponents, 'children'>,
+    Pick<AuthenticatorComponents, 'oidcUserOf'>,
     InstanceOutputsComponents,
     VolumeDeletionComponents {
   readonly metrics: (withServices: boolean) => Promise<string>;

@@ -14,6 +14,7 @@ import { deleteChildVolume } from './child-volume.ts';
 import { dialChild } from './dial-child.ts';
 import { readInstanceLogs } from './instance-logs.ts';
 import type { LocalNode } from './local-node.ts';
+import type { Logins } from './logins.ts';
 import type { Metrics } from './metrics.ts';
 import type { ParentConnection } from './parent-connection.ts';
 import type { PublishedServices } from './published-services.ts';
@@ -40,7 +41,7 @@ export interface ApiBackendComponents {
 }
 
 export function createBackend(
-  components: ApiBackendComponents,
+  components: ApiBackendComponents & { readonly logins: Logins },
   init: { readonly software: string; readonly startedAtMs: number },
 ): OrchestratorBackend {
   const {
@@ -69,6 +70,7 @@ export function createBackend(
         child === localNode?.name
           ? localNode.removeVolume(owner, name)
           : deleteChildVolume({ clock, dial: (at) => backend.dialChild(at) }, child, owner, name),
+      oidcUserOf: (token) => components.logins.userOf(token),
       cipher: () => identity.cipher,
       metrics: async (withServices) => {
         const { createMetrics } = await import('./metrics.ts'); // few orchestrators are scraped

@@ -8,7 +8,7 @@ import type { Duplex } from 'node:stream';
 import { WebSocketServer } from 'ws';
 import { join } from '../adapters/streams/join.ts';
 import type { StreamRequest } from '../adapters/streams/tunnel.ts';
-import type { Scope } from '../core/access/principal.ts';
+import { isAllowed, type Principal, type Scope } from '../core/access/principal.ts';
 import type { Sender } from '../core/model/audit.ts';
 import { auditedAs, DEBUG_HEADER, type DebugOrder, describeAction } from '../core/model/debug.ts';
 import { CodedError } from '../core/model/errors.ts';
@@ -17,6 +17,7 @@ import {
   targetOfParent,
   targetOfUser,
 } from '../core/orchestrator/debug-targets.ts';
+import { refuseEntry } from '../core/orchestrator/host-requests.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import type { OrchestratorDriver } from '../drivers/orchestrator-driver.ts';
 import {
@@ -57,9 +58,15 @@ export class DebugRelay {
     request: IncomingMessage,
     order: DebugOrder,
     sender: Sender | undefined,
-    isReachable: (scope: Scope) => boolean,
+    principal: Principal,
   ): void {
-    const target = targetOfUser(this.#context(), order.instance, isReachable);
+    const context = this.#context();
+    const isReachable = (scope: Scope) => isAllowed(principal, 'instances.exec', scope);
+    const target = targetOfUser(context, order.instance, isReachable);
+    // A forwarded port gives no more than a connection to the program.
+    const refusal =
+      order.action.type !== 'forward' && refuseEntry(context.state, principal, target.instance);
+    if (refusal) throw new CodedError(refusal.code, refusal.what, refusal.details);
     this.#webSockets.handleUpgrade(request, request.socket, Buffer.alloc(0), (webSocket) => {
       let stream: Duplex | undefined;
       const user = new DebugSocket(webSocket, () => stream && sendHeartbeat(stream));

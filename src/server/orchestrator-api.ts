@@ -27,6 +27,7 @@ import {
   type JoinServicesComponents,
   type JoinServicesInit,
 } from './join-services.ts';
+import { Logins } from './logins.ts';
 import type { ParentConnection } from './parent-connection.ts';
 import type { Relay } from './relay.ts';
 import type { ReplicaEvents } from './replica-events.ts';
@@ -51,6 +52,7 @@ export interface OrchestratorApiInit extends JoinServicesInit {
 }
 
 export class OrchestratorApi implements Subsystem {
+  readonly logins: Logins;
   readonly #components: OrchestratorApiComponents;
   readonly #init: OrchestratorApiInit;
   readonly #backend: OrchestratorBackend;
@@ -63,7 +65,8 @@ export class OrchestratorApi implements Subsystem {
     const { identity } = components;
     this.#components = components;
     this.#init = init;
-    this.#backend = createBackend(components, init);
+    this.logins = new Logins(components, init.profile.oidc);
+    this.#backend = createBackend({ ...components, logins: this.logins }, init);
     this.#forwarding = new LeaderForwarding(init.profile.name, () => identity.replica);
   }
 
@@ -78,6 +81,7 @@ export class OrchestratorApi implements Subsystem {
       formations: createFormationService(this.#components, this.#init),
       replicas: createReplicaJoinService(this.#components, this.#init),
       blobs: artifacts,
+      oidc: this.#init.profile.oidc,
       upgrades: this.#components.upgrades,
       serveTunnel: (socket, head) =>
         this.#components.relay.serveParent(socket, head, (request) => {

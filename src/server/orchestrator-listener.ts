@@ -5,6 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { refuse } from '../adapters/tls/leader-forwarding.ts';
 import { SecureServer } from '../adapters/tls/secure-server.ts';
+import { bearerToken } from '../api/access.ts';
 import { PAGE_PATH } from '../core/model/page.ts';
 import { asRequest } from '../formats/web-socket-proxy.ts';
 import { parseListen, portUrl } from './listen.ts';
@@ -57,6 +58,17 @@ export class OrchestratorListener implements Subsystem {
   }
 
   #handle(request: IncomingMessage, response: ServerResponse): void {
+    const verified = this.#api.logins.verify(bearerToken(request.headers.authorization));
+    if (verified === null) this.#route(request, response);
+    else
+      verified.then(
+        // A stream for a client that has left would never end.
+        () => request.socket.destroyed || this.#route(request, response),
+        () => response.destroy(),
+      );
+  }
+
+  #route(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
     if (this.server.isStranger(socket) && this.#api.isKnown(request)) this.server.noteKnown(socket);
     if (PAGE_PATH.test(request.url ?? ''))

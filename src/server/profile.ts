@@ -9,6 +9,7 @@ import type { Store } from '../ports/store.ts';
 import { dnsSettingsSchema } from './dns-settings.ts';
 import { readText, writeText } from './documents.ts';
 import { logSettingsSchema } from './log-settings.ts';
+import { oidcSettingsSchema } from './oidc-settings.ts';
 
 /** The values of `--isolation`. */
 export const ISOLATIONS = ['required', 'optional'] as const;
@@ -64,6 +65,8 @@ const profileSchema = z.object({
   broker: z.optional(z.string()),
   /** Only for an orchestrator that answers DNS questions. */
   dns: z.optional(dnsSettingsSchema),
+  /** Only for an orchestrator whose users sign in with OpenID Connect. */
+  oidc: z.optional(oidcSettingsSchema),
   /** A file with the positions of users. Its absolute path. */
   userPositions: z.optional(z.string()),
   policy: z.enum(PLACEMENT_POLICIES),

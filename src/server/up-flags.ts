@@ -9,6 +9,7 @@ import { parsePosition } from '../core/base/position.ts';
 import { parseBytes, parseCores } from '../core/base/quantity.ts';
 import { DEVICE_KIND_HINT, DEVICE_KIND_PATTERN } from '../core/model/devices.ts';
 import { CodedError } from '../core/model/errors.ts';
+import { isTrustedLabel } from '../core/model/labels.ts';
 import {
   LEADERSHIP_MODES,
   type LeadershipMode,
@@ -26,10 +27,11 @@ import { parseToken } from '../core/model/token.ts';
 import { type DnsFlags, parseDnsFlags } from './dns-settings.ts';
 import { parsePublicUrl } from './listen.ts';
 import { type LogFlags, parseLogFlags } from './log-settings.ts';
+import { addOidcFlags, type OidcFlags } from './oidc-settings.ts';
 import { ISOLATIONS, type IsolationMode } from './profile.ts';
 import { DEFAULT_LISTEN, type UpOptions } from './update-profile.ts';
 
-export interface UpFlags extends LogFlags, DnsFlags {
+export interface UpFlags extends LogFlags, DnsFlags, OidcFlags {
   readonly dataDir?: string;
   readonly name?: string;
   readonly join?: string;
@@ -70,6 +72,7 @@ export function addFlags(command: Command): void {
   addMachineFlags(command.optionsGroup('Running services:'));
   addReplicaFlags(command.optionsGroup('Several replicas of an orchestrator (docs/replicas.md):'));
   addUserFlags(command.optionsGroup('Leading users to services:'));
+  addOidcFlags(command.optionsGroup('Signing in with OpenID Connect (docs/login.md):'));
   addLogFlags(command.optionsGroup('The log in etcd:'));
   addOutputFlags(command.optionsGroup('Options:'));
 }
@@ -215,6 +218,9 @@ export function parseFlags(
     broker: flags.broker,
     log: parseLogFlags(flags),
     dns: parseDnsFlags(flags),
+    oidcIssuer: flags.oidcIssuer,
+    oidcClientId: flags.oidcClientId,
+    oidcGroupsClaim: flags.oidcGroupsClaim,
     userPositions: ifGiven(flags.userPositions, (file) => resolve(file)),
     policy: ifGiven(flags.policy, (text) =>
       oneOf<PlacementPolicyName>(PLACEMENT_POLICIES, text, '--policy'),
@@ -331,6 +337,11 @@ function parseLabels(pairs: readonly string[]): Record<string, string> {
     const separator = pair.indexOf('=');
     if (separator < 1)
       throw new CodedError('invalid_request', `--label ${pair}: expected KEY=VALUE`);
+    if (isTrustedLabel(pair))
+      throw new CodedError(
+        'invalid_request',
+        `--label ${pair}: a node cannot claim this label; set it with tendril node label`,
+      );
     labels[pair.slice(0, separator)] = pair.slice(separator + 1);
   }
   return labels;

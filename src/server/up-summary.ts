@@ -1,4 +1,5 @@
 /** What `tendril up` shows at a terminal once the node runs, and the context that it writes. */
+import { certificateFingerprint } from '../adapters/tls/fingerprint.ts';
 import { saveContext } from '../cli/context/config-file.ts';
 import type { Shell } from '../cli/shell.ts';
 import { CodedError } from '../core/model/errors.ts';
@@ -34,6 +35,11 @@ export function describeNode({
   }
   lines.push(`  data        ${directory}`);
   if (api && profile.policyModule) lines.push(`  scheduler   ${profile.policyModule}`);
+  if (api && profile.oidc)
+    lines.push(
+      `  users       tendril login --server ${api.url} --fingerprint \\`,
+      `                ${certificateFingerprint(api.caPem)}`,
+    );
   const available = runtimes.filter((runtime) => runtime.available);
   if (available.length > 0) {
     lines.push(`  runs        ${available.map((runtime) => runtime.name).join(', ')}`);

@@ -12,6 +12,7 @@ import { type DnsSettings, settleDns } from './dns-settings.ts';
 import { joinAsReplica, joinParent } from './join.ts';
 import { checkLog } from './log.ts';
 import { type LogSettings, settleLog } from './log-settings.ts';
+import { type OidcFlags, settleOidc } from './oidc-settings.ts';
 import { allowLargeHeap, allowOptimiser } from './optimiser.ts';
 import { type IsolationMode, optional, type Profile, writeProfile } from './profile.ts';
 import { readReplicaKey, replicaIdOf } from './replica-identity.ts';
@@ -19,7 +20,7 @@ import { readReplicaKey, replicaIdOf } from './replica-identity.ts';
 export const DEFAULT_LISTEN = '0.0.0.0:7443';
 
 /** An undefined option keeps the stored setting, or has its default at the first start. */
-export interface UpOptions {
+export interface UpOptions extends OidcFlags {
   readonly directory: string;
   readonly name?: string | undefined;
   /** The URL of the orchestrator to join as a worker, or with `role` as a replica. */
@@ -87,6 +88,8 @@ export async function updateProfile(
       'invalid_request',
       '--dns, --dns-zone, --user-positions and --policy-module are for orchestrators, and this node is a worker',
     );
+  if (!orchestrates && options.oidcIssuer)
+    throw new CodedError('invalid_request', '--oidc-issuer is for orchestrators, not for workers');
   // A module that has broken since the last start must not keep the orchestrator from starting.
   if (options.policyModule && options.policyModule !== stored?.policyModule)
     await (await import('./policy-module.ts')).checkPolicyModule(components, options.policyModule);
@@ -182,6 +185,7 @@ function mergeSettings(
     ...optional('publicUrl', options.publicUrl ?? stored?.publicUrl),
     ...optional('broker', options.broker ?? stored?.broker),
     ...optional('dns', settleDns(options.dns, stored?.dns)),
+    ...optional('oidc', settleOidc(options, stored?.oidc)),
     ...optional('userPositions', options.userPositions ?? stored?.userPositions),
     ...optional(
       'policyModule',

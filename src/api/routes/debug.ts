@@ -2,7 +2,6 @@
 
 import type { FastifyReply } from 'fastify';
 import * as z from 'zod/mini';
-import { isAllowed, type Scope } from '../../core/access/principal.ts';
 import { namespaceOfTarget } from '../../core/access/scopes.ts';
 import {
   type DebugAction,
@@ -60,12 +59,11 @@ export function debugRoutes(api: Api, context: RouteContext): void {
     const { principal } = request;
     const namespace = namespaceOfTarget(instance);
     checkPermission(principal, 'instances.exec', { namespace, level: 0 });
-    const isReachable = (scope: Scope) => isAllowed(principal, 'instances.exec', scope);
     if (!isUpgrade(request.raw) || !context.serveDebug)
       throw invalid('Upgrade', 'expected a request for a WebSocket');
     superviseWebSocket(context, reply);
     const order = { instance, action, actor: principal.name };
-    await context.serveDebug(request.raw, order, senderOf(context, request), isReachable);
+    await context.serveDebug(request.raw, order, senderOf(context, request), principal);
     reply.hijack();
   };
 

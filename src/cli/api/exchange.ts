@@ -30,6 +30,8 @@ export interface ServerTrust {
   /** Where these values come from, for messages: `context home`, `--server`. */
   readonly origin: string;
   readonly token: string;
+  readonly freshToken?: (() => Promise<string>) | undefined;
+  readonly caFingerprint?: string | undefined;
   /** null: the client asks the server for its CA, and compares it with the hash in the token. */
   readonly caPem: string | null;
 }
@@ -85,7 +87,7 @@ export class Exchange {
     timeouts: RequestTimeouts,
   ): Promise<IncomingMessage> {
     const agent = await this.#agentFor(server, timeouts);
-    const { token } = this.#trust;
+    const token = await this.#token();
     const type = body instanceof Uint8Array ? 'application/octet-stream' : 'application/json';
     const bytes = body === undefined ? null : bytesOf(body);
     if (bytes && bytes.length > limits.requestBodyBytes)
@@ -116,7 +118,7 @@ export class Exchange {
   ) {
     const { openWebSocket } = await import('./web-socket.ts');
     const agent = await this.#agentFor(server, timeouts);
-    const { token } = this.#trust;
+    const token = await this.#token();
     const request = { agent, token, signal: this.#ended, ...timeouts };
     const outcome = await openWebSocket(new URL(path, server), request, adopt);
     if ('opened' in outcome) return outcome.opened;
@@ -133,6 +135,10 @@ export class Exchange {
   /** Names the server in messages. */
   describe(server: string): string {
     return `${server} (${this.#trust.origin})`;
+  }
+
+  async #token(): Promise<string> {
+    return (await this.#trust.freshToken?.()) ?? this.#trust.token;
   }
 
   /** All replicas of an orchestrator have the same CA, so one agent serves them all. */
@@ -168,7 +174,8 @@ export class Exchange {
    */
   async #fetchPinnedCa(server: string, timeouts: RequestTimeouts): Promise<string | null> {
     const token = parseToken(this.#trust.token);
-    if (!token.ok) return null;
+    const expected = token.ok ? token.value.caFingerprint : this.#trust.caFingerprint;
+    if (expected === undefined) return null;
     const agent = new Agent({ minVersion: 'TLSv1.3', rejectUnauthorized: false });
     try {
       const request = { method: 'GET', path: '/v1/ca', headers: {}, body: null };
@@ -178,7 +185,7 @@ export class Exchange {
       );
       const answer = await this.#readJson(server, response);
       const { caOfToken } = await import('./ca-of-token.ts');
-      const caPem = caOfToken(this.#trust.token, token.value.caFingerprint, answer);
+      const caPem = caOfToken(this.#trust.token, expected, answer);
       if (caPem === null)
         throw new Failure('unsent', new CodedError('wrong_ca', this.describe(server)));
       return caPem;

@@ -12,6 +12,7 @@ import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits.ts';
 import { NAMESPACE_HINT, NAMESPACE_PATTERN } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { oidcClientSchema } from '../../core/model/oidc.ts';
 import { validate } from '../../core/model/validation.ts';
 import { CLUSTER_PATH_HINT, isClusterPath } from './cluster-path.ts';
 
@@ -34,7 +35,9 @@ const contextSchema = z.strictObject({
   cluster: z.optional(z.string().check(z.refine(isClusterPath, CLUSTER_PATH_HINT))),
   /** For commands without `--namespace`. */
   namespace: z.optional(z.string().check(z.regex(NAMESPACE_PATTERN, NAMESPACE_HINT))),
-  token: z.string().check(z.maxLength(512)),
+  token: z.string().check(z.maxLength(limits.oidcTokenLength)),
+  /** After `tendril login`: `token` is an ID token, which this provider renews. */
+  login: z.optional(z.extend(oidcClientSchema, { refreshToken: z.optional(z.string()) })),
   /** The CA that issued the certificate of the server. */
   caPem: z
     .string()
@@ -169,7 +172,8 @@ async function replaceFile(path: string, text: string): Promise<void> {
   }
 }
 
-async function lock(path: string): Promise<() => Promise<void>> {
+/** Resolves to the function that releases the lock. */
+export async function lock(path: string): Promise<() => Promise<void>> {
   for (;;) {
     try {
       const file = await open(path, 'wx', 0o600);

@@ -32,6 +32,10 @@ export interface OrchestratorTarget {
   /** The context that contains `server`. */
   readonly context?: string | undefined;
   readonly token: string;
+  /** Of a context from `tendril login`. Takes the place of `token`, which expires soon. */
+  readonly freshToken?: (() => Promise<string>) | undefined;
+  /** For `caPem` null, if the token has no hash. */
+  readonly caFingerprint?: string | undefined;
   /** null: not known yet; the client asks for it and compares it with the hash in the token. */
   readonly caPem: string | null;
   /** The server forwards each request to this cluster. */
@@ -80,6 +84,8 @@ export async function chooseTarget(
       servers: context?.servers?.map(checked),
     }),
     token: chosenToken,
+    ...(token === undefined &&
+      context?.login && { freshToken: (await import('./login.ts')).tokenSource(shell, context) }),
     caPem: ca !== undefined ? await readCa(shell.cwd, ca) : knownCa,
     cluster: [...ofContext, ...cluster],
     contextLevels: ofContext.length,

@@ -17,6 +17,7 @@ import { formationLimits } from './formation-limits.ts';
 import { gossipLimits } from './gossip-limits.ts';
 import { logLimits } from './log-limits.ts';
 import { migrationLimits } from './migration-limits.ts';
+import { oidcLimits } from './oidc-limits.ts';
 import { placementLimits } from './placement-limits.ts';
 import { quotaLimits } from './quota-limits.ts';
 import { readingLimits } from './reading-limits.ts';
@@ -326,6 +327,7 @@ export const limits = {
   documentBytes: 64 * 1024 * 1024,
   ...containerLimits,
   ...vmLimits,
+  ...oidcLimits,
   ...deviceLimits,
   /**
    * A certificate, key or certificate request as text. Protects the memory of the receiver. It is

@@ -90,6 +90,16 @@ const table = {
     message: 'The token has no uses left',
     hint: 'A token is valid for one machine by default. For more: tendril token create --uses N.',
   },
+  login_refused: {
+    status: 401,
+    message: 'The login is not valid',
+    hint: 'Sign in again: tendril login.',
+  },
+  provider_failed: {
+    status: 502,
+    message: 'The identity provider cannot be used',
+    hint: 'Check that it runs, and the --oidc-issuer of the orchestrator. Tokens of tendril work without it.',
+  },
   token_malformed: {
     status: 400,
     message: 'This is not a token',

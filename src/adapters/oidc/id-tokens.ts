@@ -1,0 +1,109 @@
+/**
+ * Verifies ID tokens (OpenID Connect Core 1.0, section 3.1.3.7). A verification may have to wait for
+ * the provider. So it runs when a request arrives, and later steps look up its result.
+ */
+import { createHash } from 'node:crypto';
+import { errors, type JWTPayload, jwtVerify } from 'jose';
+import { limits } from '../../core/base/limits.ts';
+import { ok, type Result, refused } from '../../core/base/result.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { OidcSettings, OidcUser } from '../../core/model/oidc.ts';
+import type { RequestRefusal } from '../../core/model/requests.ts';
+import { type OidcComponents, ProviderKeys } from './provider-keys.ts';
+
+/** Only algorithms with public keys: neither `none` nor a shared secret. */
+const ALGORITHMS = [
+  ...['RS', 'PS', 'ES'].flatMap((family) => [256, 384, 512].map((bits) => `${family}${bits}`)),
+  ...['EdDSA', 'Ed25519'],
+];
+/** The clocks of the provider and the orchestrator may differ. */
+const CLOCK_TOLERANCE_S = 30;
+const NAME_LENGTH = 128;
+
+export class IdTokens {
+  readonly #components: OidcComponents;
+  readonly #settings: OidcSettings;
+  readonly #keys: ProviderKeys;
+  // By the hash of the token. Two maps, so that forged tokens cannot displace valid ones.
+  readonly #users = new Map<string, OidcUser>();
+  readonly #refusals = new Map<string, RequestRefusal>();
+
+  constructor(components: OidcComponents, settings: OidcSettings) {
+    this.#components = components;
+    this.#settings = settings;
+    this.#keys = new ProviderKeys(components, settings.issuer);
+  }
+
+  /** Never rejects. `userOf` has the result. */
+  async verify(token: string): Promise<void> {
+    const key = keyOf(token);
+    try {
+      remember(this.#users, key, await this.#read(token));
+    } catch (error) {
+      this.#users.delete(key);
+      remember(this.#refusals, key, refusalOf(error));
+    }
+  }
+
+  userOf(token: string): Result<OidcUser, RequestRefusal> {
+    const key = keyOf(token);
+    const user = this.#users.get(key);
+    if (!user) return refused(this.#refusals.get(key) ?? loginRefusal('it was not verified'));
+    const isValid = this.#components.clock.nowMs() < user.expiresAtMs;
+    return isValid ? ok(user) : refused(loginRefusal(EXPIRED));
+  }
+
+  async #read(token: string): Promise<OidcUser> {
+    const { clientId, groupsClaim, issuer } = this.#settings;
+    if (token.length > limits.oidcTokenLength) throw new Error('its token is too long');
+    const { payload } = await jwtVerify(token, (header) => this.#keys.find(header), {
+      issuer,
+      audience: clientId,
+      algorithms: ALGORITHMS,
+      requiredClaims: ['exp', 'sub'],
+      clockTolerance: CLOCK_TOLERANCE_S,
+      currentDate: new Date(this.#components.clock.nowMs()),
+    });
+    if ((payload.azp ?? clientId) !== clientId) throw new Error(OTHER_CLIENT);
+    const groups = [payload[groupsClaim]].flat().filter((group) => typeof group === 'string');
+    if (groups.length > limits.oidcGroups)
+      throw new Error(`its token has more than ${limits.oidcGroups} groups`);
+    const expiresAtMs = ((payload.exp ?? 0) + CLOCK_TOLERANCE_S) * 1000;
+    return { name: nameOf(payload), groups, expiresAtMs };
+  }
+}
+
+const EXPIRED = 'it has expired';
+const OTHER_CLIENT = 'its token is for another client';
+
+/** Users can often choose their own user name, and an address that is not verified. */
+function nameOf({ email, email_verified: isVerified, sub }: JWTPayload): string {
+  const name = typeof email === 'string' && isVerified === true ? email : String(sub);
+  return `oidc:${name.replace(/[^!-~]/g, '?')}`.slice(0, NAME_LENGTH);
+}
+
+function refusalOf(error: unknown): RequestRefusal {
+  if (error instanceof CodedError)
+    return { code: error.code, what: 'the orchestrator cannot fetch its keys', details: [] };
+  if (error instanceof errors.JWTExpired) return loginRefusal(EXPIRED);
+  if (error instanceof errors.JWTClaimValidationFailed)
+    return loginRefusal(error.claim === 'aud' ? OTHER_CLIENT : `its claim ${error.claim} is wrong`);
+  if (error instanceof errors.JOSEError) return loginRefusal('the provider has not signed it');
+  return loginRefusal(error instanceof Error ? error.message : String(error));
+}
+
+function loginRefusal(what: string): RequestRefusal {
+  return { code: 'login_refused', what, details: [] };
+}
+
+function keyOf(token: string): string {
+  return createHash('sha256').update(token).digest('base64');
+}
+
+/** Forgets the entry that was not used for the longest time. */
+function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
+  map.delete(key);
+  map.set(key, value);
+  const [oldest] = map.keys();
+  if (oldest !== undefined && map.size > limits.oidcTokens) map.delete(oldest);
+}

@@ -1,0 +1,78 @@
+/**
+ * The public keys of an OpenID Connect provider. They are fetched when a token needs them, so an
+ * idle orchestrator sends nothing.
+ *
+ *  OK1. An unknown key id, or keys older than `oidcKeysMs`, lead to a new request.
+ *  OK2. Two requests are at least `oidcKeysPauseMs` apart.
+ *  OK3. While the provider does not answer, its last keys stay valid.
+ */
+import { createLocalJWKSet, errors, type JWSHeaderParameters } from 'jose';
+import * as z from 'zod/mini';
+import { limits } from '../../core/base/limits.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { askProvider, discoverProvider } from '../../formats/oidc-provider.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Logger } from '../../ports/logger.ts';
+
+const keySetSchema = z.object({ keys: z.array(z.looseObject({ kty: z.string() })) });
+
+export interface OidcComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class ProviderKeys {
+  readonly #components: OidcComponents;
+  readonly #issuer: string;
+  #keys = createLocalJWKSet({ keys: [] });
+  #fetchedMs = Number.NEGATIVE_INFINITY;
+  #askedMs = Number.NEGATIVE_INFINITY;
+  #request = Promise.resolve();
+  /** Of the last request. */
+  #failure: CodedError | null = null;
+
+  constructor(components: OidcComponents, issuer: string) {
+    this.#components = components;
+    this.#issuer = issuer;
+  }
+
+  /** Rejects with `provider_failed`, or with an error of jose. */
+  async find(header: JWSHeaderParameters) {
+    if (this.#components.clock.elapsedMs() - this.#fetchedMs >= limits.oidcKeysMs) {
+      const refreshed = this.#refresh();
+      // A provider that hangs must not delay each request.
+      if (this.#failure === null) await refreshed;
+    }
+    try {
+      return await this.#keys(header);
+    } catch (error) {
+      if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
+    }
+    await this.#refresh();
+    if (this.#failure) throw this.#failure;
+    return this.#keys(header);
+  }
+
+  #refresh(): Promise<void> {
+    const nowMs = this.#components.clock.elapsedMs();
+    if (nowMs - this.#askedMs < limits.oidcKeysPauseMs) return this.#request;
+    this.#askedMs = nowMs;
+    this.#request = this.#fetch();
+    return this.#request;
+  }
+
+  async #fetch(): Promise<void> {
+    const { clock, logger } = this.#components;
+    try {
+      const { jwks_uri: url } = await discoverProvider(this.#issuer);
+      this.#keys = createLocalJWKSet(await askProvider(keySetSchema, url));
+      this.#fetchedMs = clock.elapsedMs();
+      this.#failure = null;
+    } catch (error) {
+      const failure =
+        error instanceof CodedError ? error : new CodedError('provider_failed', String(error));
+      if (this.#failure === null) logger.warn({ problem: failure.message }, 'no keys for logins');
+      this.#failure = failure;
+    }
+  }
+}

@@ -1,0 +1,35 @@
+/** What the orchestrator and the command line have to know of an OpenID Connect provider. */
+import * as z from 'zod/mini';
+import { limits } from '../base/limits.ts';
+
+/** Without TLS, others on the network could replace the keys or read the tokens. */
+const PROVIDER_URL_PATTERN =
+  /^(?:https:\/\/[\w.:[\]-]+|http:\/\/(?:127\.0\.0\.1|localhost|\[::1\])(?::\d+)?)(?:\/[!-~]*)?$/;
+
+export const providerUrlSchema = z
+  .string()
+  .check(z.maxLength(limits.addressLength), z.regex(PROVIDER_URL_PATTERN, 'an https:// address'));
+
+/** The answer of `GET /v1/login`. */
+export const oidcClientSchema = z.object({
+  issuer: providerUrlSchema,
+  clientId: z.string().check(z.minLength(1), z.maxLength(256)),
+});
+export type OidcClient = z.output<typeof oidcClientSchema>;
+
+export interface OidcSettings extends OidcClient {
+  /** The claim of an ID token that lists the groups of its user. */
+  readonly groupsClaim: string;
+}
+
+export interface OidcUser {
+  /** Such as `oidc:ada@example.org`. No user of tendril has such a name. */
+  readonly name: string;
+  readonly groups: readonly string[];
+  readonly expiresAtMs: number;
+}
+
+/** A JSON Web Token begins with `{"` in base64, and a token of tendril with `tdl1`. */
+export function isIdToken(text: string): boolean {
+  return text.startsWith('eyJ');
+}

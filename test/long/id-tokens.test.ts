@@ -1,0 +1,99 @@
+/** ID tokens and the keys of a real provider, with a clock that the test moves. */
+import { SignJWT, UnsecuredJWT } from 'jose';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { VirtualClock } from '../../src/adapters/memory/clock.ts';
+import { IdTokens } from '../../src/adapters/oidc/id-tokens.ts';
+import { limits } from '../../src/core/base/limits.ts';
+import { silentLogger } from '../../src/ports/logger.ts';
+import { IdentityProvider } from '../rig/identity-provider.ts';
+
+let provider: IdentityProvider;
+let clock: VirtualClock;
+let tokens: IdTokens;
+
+beforeEach(async () => {
+  provider = await IdentityProvider.start();
+  clock = new VirtualClock(Date.now());
+  const settings = { issuer: provider.issuer, clientId: 'tendril', groupsClaim: 'teams' };
+  tokens = new IdTokens({ clock, logger: silentLogger }, settings);
+});
+afterEach(() => provider.close());
+
+/** The name of the user, or why the token is refused. */
+async function verify(token: string): Promise<string> {
+  await tokens.verify(token);
+  const user = tokens.userOf(token);
+  return user.ok ? user.value.name : `${user.error.code}: ${user.error.what}`;
+}
+
+const ADA = 'oidc:ada';
+const UNSIGNED = 'login_refused: the provider has not signed it';
+const NO_KEYS = 'provider_failed: the orchestrator cannot fetch its keys';
+
+test('a token has a name and groups, until it expires', async () => {
+  const email = 'boss@example.org';
+  expect(await verify(await provider.sign({ email, email_verified: true }))).toBe(`oidc:${email}`);
+  expect(await verify(await provider.sign({ sub: 'a\nb' }))).toBe('oidc:a?b');
+  const token = await provider.sign({ email, teams: ['shop', 7], groups: ['admins'] });
+  await tokens.verify(token);
+  expect(tokens.userOf(token)).toMatchObject({ value: { name: ADA, groups: ['shop'] } });
+  clock.advance(2 * 3_600_000);
+  expect(tokens.userOf(token)).toMatchObject({ error: { what: 'it has expired' } });
+});
+
+test('refuses wrong claims', async () => {
+  for (const [claims, reason] of [
+    [{ aud: 'grafana' }, 'its token is for another client'],
+    [{ aud: ['grafana', 'tendril'], azp: 'grafana' }, 'its token is for another client'],
+    [{ iss: 'https://other.example.org' }, 'its claim iss is wrong'],
+    [{ exp: 1 }, 'it has expired'],
+    [{ exp: undefined }, 'its claim exp is wrong'],
+    [{ nbf: 2 ** 40 }, 'its claim nbf is wrong'],
+    [{ teams: Array(limits.oidcGroups + 1).fill('a') }, 'its token has more than 200 groups'],
+    [{ name: 'a'.repeat(limits.oidcTokenLength) }, 'its token is too long'],
+  ] as const)
+    expect(await verify(await provider.sign(claims as object))).toBe(`login_refused: ${reason}`);
+});
+
+test('refuses tokens without a signature of the provider', async () => {
+  const claims = { iss: provider.issuer, aud: 'tendril', sub: 'eve', exp: 2 ** 40 };
+  const unsigned = new UnsecuredJWT(claims).encode();
+  const keys = await (await fetch(`${provider.issuer}/jwks`)).arrayBuffer();
+  const withPublicKeyAsSecret = await new SignJWT(claims)
+    .setProtectedHeader({ alg: 'HS256' })
+    .sign(new Uint8Array(keys));
+  const changed = (await provider.sign()).replace(/\..*\./, `.${unsigned.split('.')[1]}.`);
+  for (const token of [unsigned, withPublicKeyAsSecret, changed, 'eyJ', 'eyJ..'])
+    expect(await verify(token)).toBe(UNSIGNED);
+});
+
+test('OK1, OK2: finds a new key, and drops an old one', async () => {
+  const first = await provider.sign();
+  expect(await verify(first)).toBe(ADA);
+  await provider.replaceKey();
+  const second = await provider.sign();
+  await Promise.all(Array.from({ length: 100 }, () => verify(second)));
+  expect(provider.keyRequests).toBe(1);
+  clock.advance(limits.oidcKeysPauseMs);
+  expect([await verify(second), await verify(first)]).toEqual([ADA, UNSIGNED]);
+  await provider.replaceKey();
+  clock.advance(limits.oidcKeysMs);
+  expect(await verify(second)).toBe(UNSIGNED);
+  expect(provider.keyRequests).toBe(3);
+});
+
+test('OK3: keeps its keys while the provider is down, and recovers', async () => {
+  const known = await provider.sign();
+  expect(await verify(known)).toBe(ADA);
+  await provider.replaceKey();
+  const unknown = await provider.sign();
+  const otherIssuer = { issuer: 'https://a', jwks_uri: 'https://a', token_endpoint: 'https://a' };
+  for (const answer of [null, '<html>', ' '.repeat(2 ** 20), JSON.stringify(otherIssuer)]) {
+    provider.fault = (_request, response) => answer === null || response.end(answer);
+    clock.advance(limits.oidcKeysMs);
+    expect([await verify(known), await verify(unknown)]).toEqual([ADA, NO_KEYS]);
+  }
+  provider.fault = null;
+  clock.advance(limits.oidcKeysPauseMs);
+  expect(await verify(unknown)).toBe(ADA);
+});
