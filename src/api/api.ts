@@ -179,7 +179,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
   };
   systemRoutes(routes, openApiDocument);
   prometheusRoutes(routes, context);
-  loginRoute(routes, context);
+  if (context.oidc) loginRoute(routes, context.oidc);
   resourceRoutes(routes);
   serviceRoutes(routes);
   resolveRoute(routes);

@@ -5,7 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { refuse } from '../adapters/tls/leader-forwarding.ts';
 import { SecureServer } from '../adapters/tls/secure-server.ts';
-import { bearerToken } from '../api/access.ts';
+import { bearerToken } from '../api/access/authentication.ts';
 import { PAGE_PATH } from '../core/model/page.ts';
 import { asRequest } from '../formats/web-socket-proxy.ts';
 import { parseListen, portUrl } from './listen.ts';

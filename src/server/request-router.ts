@@ -22,6 +22,7 @@ import type { ReplicatedGroup } from './replicated-group.ts';
 const LOCAL_PATHS = new Set([
   '/v1/health',
   '/v1/ca',
+  '/v1/login',
   '/v1/renew',
   '/v1/replicas',
   '/v1/replicas/renew',

@@ -1,9 +1,8 @@
 /** What `tendril login` has to know before its user has a token. */
-import { CodedError } from '../../core/model/errors.ts';
-import { oidcClientSchema } from '../../core/model/oidc.ts';
-import type { Api, RouteContext } from '../context.ts';
+import { type OidcClient, oidcClientSchema } from '../../core/model/oidc.ts';
+import type { Api } from '../context.ts';
 
-export function loginRoute(api: Api, { oidc }: RouteContext): void {
+export function loginRoute(api: Api, { clientId, issuer }: OidcClient): void {
   api.get(
     '/v1/login',
     {
@@ -13,11 +12,8 @@ export function loginRoute(api: Api, { oidc }: RouteContext): void {
         tags: ['system'],
         response: { 200: oidcClientSchema },
       },
-      config: { access: 'stranger', errors: ['not_found'] },
+      config: { access: 'stranger' },
     },
-    () => {
-      if (oidc) return { issuer: oidc.issuer, clientId: oidc.clientId };
-      throw new CodedError('not_found', 'an identity provider');
-    },
+    () => ({ issuer, clientId }),
   );
 }

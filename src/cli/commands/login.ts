@@ -29,9 +29,9 @@ export function register(program: Command, shell: Shell): void {
     const target = anonymous(await chooseTarget(shell, called.optsWithGlobals()), flags);
     const name = await chooseName(shell, given, target);
     const { caPem, client } = await askOrchestrator(shell, target);
-    const { cluster = [], server } = target;
+    const { cluster = [], namespace, server } = target;
     const place = { server, caPem, ...(cluster.length > 0 && { cluster: cluster.join('/') }) };
-    const context = { name, ...place, ...(await signIn(shell, client)) };
+    const context = { name, namespace, ...place, ...(await signIn(shell, client)) };
     await saveContext(context, { makeCurrent: true }, shell);
     shell.stdout.write(`signed in; now using context ${name}\n`);
   });
@@ -86,9 +86,8 @@ async function askOrchestrator(shell: Shell, target: OrchestratorTarget) {
         'Check the address and the fingerprint.',
       );
     }
-    // An older release asks for a token, as for each route that it does not know.
-    if (!(error instanceof CodedError) || !['not_found', 'unauthenticated'].includes(error.code))
-      throw error;
+    // Without a provider the route does not exist, and a stranger is asked for a token.
+    if (!(error instanceof CodedError) || error.code !== 'unauthenticated') throw error;
     const hint = 'Use a token: tendril context add. Or start it with tendril up --oidc-issuer URL.';
     throw new HintedError('not_found', `an identity provider at ${target.server}`, [], hint);
   } finally {

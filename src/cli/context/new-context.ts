@@ -28,6 +28,11 @@ export async function newContext(
   { isViewer, ...request }: ContextRequest,
 ): Promise<Context> {
   const { cluster } = client.transport;
+  // Two contexts cannot share a refresh token.
+  if (target.freshToken) {
+    const hint = `Sign in for the cluster: tendril login NAME --cluster ${cluster.join('/')}`;
+    throw new HintedError('conflict', 'a login cannot be copied to another context', [], hint);
+  }
   const status = await client.status();
   const name = request.name ?? status.name;
   const [ownCa, serverCa] = await Promise.all([caOf(client), inCluster(client, [], caOf)]);

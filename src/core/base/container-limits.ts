@@ -7,6 +7,8 @@ export const containerLimits = {
   mounts: 32,
   /** Capabilities that a container adds or drops. Protects the log. Linux has about 40. */
   capabilities: 64,
+  /** Entries of each list in `allow` of a namespace. Protects the log. */
+  hostAllowances: 64,
   /** Short requests to the container engine at once. Protects small machines. */
   engineConnections: 8,
   /**

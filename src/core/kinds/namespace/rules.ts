@@ -18,6 +18,7 @@ import type { ResourceRules } from '../kind.ts';
 import { REFERENCE_FIELDS } from '../references.ts';
 import { refuseBound } from '../role/rules.ts';
 import { bindingsOfNamespace } from '../role-binding/rules.ts';
+import { warnOfKeptAccess } from './kept-access.ts';
 import { DEFAULT_NAMESPACE_SPEC, type NamespaceSpec } from './schema.ts';
 
 const KIND = 'Namespace';
@@ -32,6 +33,7 @@ export const namespaceRules: ResourceRules<NamespaceSpec> = {
     if (!present && state.resourcesOf(KIND).length >= limits.namespaces)
       return refuseRequest('limit_reached', `${limits.namespaces} namespaces in one orchestrator`);
     const createdAtMs = present?.createdAtMs ?? atMs;
+    warnOfKeptAccess(state, name, spec, changes);
     state.putResource({ kind: KIND, name, labels, spec, createdAtMs, updatedAtMs: atMs });
     changes.changedResources.add(`${KIND}/${name}`);
     changes.event(`namespace/${name}`, present ? 'changed' : 'created');

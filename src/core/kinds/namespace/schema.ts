@@ -1,6 +1,7 @@
 /** A Namespace: the resources of one team (ADR 0041). */
 
 import * as z from 'zod/mini';
+import { hostAllowanceSchema } from '../../model/host-allowance.ts';
 import { labelsSchema } from '../../model/labels.ts';
 import { namespaceNameSchema } from '../../model/names.ts';
 import { quotaSchema, quotaUseSchema, rateLimitSchema } from '../../model/quota.ts';
@@ -9,6 +10,8 @@ import { API_VERSION } from '../../model/service.ts';
 const namespaceSpecSchema = z.strictObject({
   quota: z.optional(quotaSchema),
   rateLimit: z.optional(rateLimitSchema),
+  /** The access to machines that its services and tasks may have (ADR 0044). */
+  allow: z.optional(hostAllowanceSchema),
 });
 export type NamespaceSpec = z.output<typeof namespaceSpecSchema>;
 

@@ -1,0 +1,83 @@
+import { expect, test } from 'vitest';
+import { hostAllowanceSchema } from '../model/host-allowance.ts';
+import { serviceSchema } from '../model/service.ts';
+import { validate } from '../model/validation.ts';
+import { beyondAllowance, describeHostAccess, hostAccessOf } from './host-access.ts';
+
+const PROCESS = { runtime: 'process', command: ['web'] };
+const CONTAINER = { runtime: 'container', image: 'web' };
+const mount = (source: string, readOnly = false) => ({
+  ...CONTAINER,
+  mounts: [{ source, target: '/data', readOnly }],
+});
+
+function beyond(spec: object, allow: object = {}): string[] {
+  const service = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'web' }, spec };
+  const access = hostAccessOf(serviceSchema.parse(service).spec);
+  return beyondAllowance(access, hostAllowanceSchema.parse(allow)).map(describeHostAccess);
+}
+
+test.for([
+  ['the mount /srv (writable)', mount('/srv'), { mounts: [{ path: '/srv' }] }],
+  ['the mount / (read-only)', mount('/', true), { mounts: [{ path: '/', readOnly: true }] }],
+  ['the network of the node', { ...CONTAINER, hostNetwork: true }, { hostNetwork: true }],
+  [
+    'the capability NET_ADMIN',
+    { ...CONTAINER, capabilities: { add: ['CAP_NET_ADMIN'] } },
+    { capabilities: ['NET_ADMIN'] },
+  ],
+  [
+    'the capability BPF',
+    { ...CONTAINER, capabilities: { add: ['BPF'] } },
+    { capabilities: ['ALL'] },
+  ],
+  [
+    'the device /dev/ttyUSB0',
+    { ...CONTAINER, devices: [{ source: '/dev/ttyUSB0' }] },
+    { devices: ['/dev/ttyUSB0'] },
+  ],
+  ['the device gpu', { ...PROCESS, resources: { devices: { gpu: 1 } } }, { devices: ['gpu'] }],
+  ['the user pi', { ...PROCESS, user: 'pi' }, { users: ['pi'] }],
+  ['isolation: none', { ...PROCESS, isolation: 'none' }, { unisolated: true }],
+  ['the port 22', { ...PROCESS, ports: [{ hostPort: 22 }] }, { ports: [22] }],
+  ['the port 443', { ...PROCESS, ports: [{}], publish: [{ port: 443 }] }, { ports: [443] }],
+  ['the user pi', { variants: [CONTAINER, { ...PROCESS, user: 'pi' }] }, { users: ['pi'] }],
+] as const)('%s needs an allowance', ([text, spec, allow]) => {
+  expect(beyond(spec)).toEqual([text]);
+  expect(beyond(spec, allow)).toEqual([]);
+});
+
+test('these give no access to the machine', () => {
+  const dropped = { capabilities: { drop: ['ALL'] }, hostNetwork: false };
+  expect(beyond({ ...CONTAINER, ...dropped, user: '0', tmpfs: [{ path: '/tmp' }] })).toEqual([]);
+  expect(beyond({ ...PROCESS, workingDir: '/etc', ports: [{ hostPort: 1024 }] })).toEqual([]);
+});
+
+test('HA1: an allowance is for exactly its path', () => {
+  const allow = { mounts: [{ path: '/srv/shop/' }, { path: '/var/log', readOnly: true }] };
+  const isAllowed = (source: string, readOnly = false) =>
+    beyond(mount(source, readOnly), allow).length === 0;
+  for (const same of ['/srv/shop', '//srv/./shop/']) expect(isAllowed(same), same).toBe(true);
+  for (const other of ['/srv', '/srv/shop2', '/srv/shop/link', '/srv/shop/..', '/srv/x/../shop'])
+    expect(isAllowed(other), other).toBe(false);
+  expect([isAllowed('/var/log', true), isAllowed('/var/log')]).toEqual([true, false]);
+});
+
+test('an allowance is for exactly its capability, device, user or port', () => {
+  const allow = { capabilities: ['NET_ADMIN'], devices: ['usb', '/dev/tty'], ports: [80] };
+  const wanted = { capabilities: { add: ['ALL'] }, devices: [{ source: '/dev/tty/../sda' }] };
+  expect(beyond({ ...CONTAINER, ...wanted, ports: [{ hostPort: 22 }] }, allow)).toHaveLength(3);
+  expect(beyond({ ...PROCESS, user: 'docker' }, { users: ['pi'] })).toHaveLength(1);
+});
+
+test.for([
+  [{ mounts: [{ path: 'srv' }] }, 'an absolute path'],
+  [{ mounts: [{ path: '/srv/../etc' }] }, 'without "." and ".."'],
+  [{ mounts: [{ path: '/srv/a', readOnly: true }, { path: '/srv' }] }, 'turn it into a link'],
+  [{ devices: ['/etc/shadow'] }, 'a path such as /dev/ttyUSB0'],
+  [{ ports: [8080] }, '1023'],
+] as const)('refuses the allowance %j', ([allow, text]) => {
+  expect(validate(hostAllowanceSchema, allow)).toMatchObject({
+    error: [{ message: expect.stringContaining(text) }],
+  });
+});

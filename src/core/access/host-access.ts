@@ -1,0 +1,127 @@
+/**
+ * The access to its machines that a spec asks for, and whether a namespace allows it (ADR 0044).
+ *
+ *  HA1. A namespace allows a path only if it lists exactly this path. A path below it may be a
+ *       symbolic link that a container has made, and only the node could see that.
+ */
+import type { HostAllowance } from '../model/host-allowance.ts';
+import type { PlainSpec, ServiceSpec } from '../model/service.ts';
+import type { TaskWork } from '../model/task-messages.ts';
+import { plainSpecsOf } from '../model/variants.ts';
+import type { Permission } from './permissions.ts';
+
+export interface HostAccess {
+  /** The field of `Namespace.spec.allow` that can allow it. */
+  readonly kind: keyof HostAllowance;
+  /** The path, the device, the capability, the user or the port. Empty for the other kinds. */
+  readonly target: string;
+  readonly readOnly?: boolean;
+}
+
+export const HOST_PERMISSIONS = {
+  mounts: 'host.mounts',
+  devices: 'host.devices',
+  capabilities: 'host.capabilities',
+  users: 'host.user',
+  ports: 'host.network',
+  hostNetwork: 'host.network',
+  unisolated: 'host.unisolated',
+  actions: 'host.actions',
+} as const satisfies Record<HostAccess['kind'], Permission>;
+
+/** A task that runs on each node, or a config or a secret that nodes get as files. */
+export const NODE_ACTION: HostAccess = { kind: 'actions', target: '' };
+
+/** Users trust the ports below, because on Linux only root can open them. */
+const FIRST_UNPRIVILEGED_PORT = 1024;
+
+/** Of all its variants, because the node chooses among them. */
+export function hostAccessOf(spec: ServiceSpec): HostAccess[] {
+  const ports = [
+    ...spec.ports.map(({ hostPort }) => hostPort),
+    ...spec.publish.map(({ port }) => port),
+  ];
+  const privileged = ports.filter((port) => port !== undefined && port < FIRST_UNPRIVILEGED_PORT);
+  return [
+    ...plainSpecsOf(spec).flatMap(accessOfRuntime),
+    ...listOf('devices', Object.keys(spec.resources.devices ?? {})),
+    ...listOf('ports', privileged),
+  ];
+}
+
+export function hostAccessOfTask({ program, rules }: TaskWork): HostAccess[] {
+  return [...hostAccessOf(program), ...(rules.parallel === 'per-node' ? [NODE_ACTION] : [])];
+}
+
+/** All that the allowance allows. */
+export function hostAccessIn(allow: HostAllowance): HostAccess[] {
+  const { capabilities = [], devices = [], mounts = [], ports = [], users = [] } = allow;
+  const flags = ['hostNetwork', 'unisolated', 'actions'] as const;
+  return [
+    ...mounts.map(({ path, readOnly = false }) => pathAccess('mounts', path, readOnly)),
+    ...devices.map((device) => pathAccess('devices', device, false)),
+    ...listOf('capabilities', capabilities.map(withoutPrefix)),
+    ...listOf('users', users),
+    ...listOf('ports', ports),
+    ...flags.flatMap((kind) => (allow[kind] ? { kind, target: '' } : [])),
+  ];
+}
+
+/** The part of `wanted` that the allowance does not allow. */
+export function beyondAllowance(wanted: readonly HostAccess[], allow: HostAllowance): HostAccess[] {
+  const allowed = hostAccessIn(allow);
+  return wanted.filter((access) => !allowed.some((one) => covers(one, access)));
+}
+
+/** For a person to read: `the mount /srv/shop (read-only)`. */
+export function describeHostAccess({ kind, readOnly, target }: HostAccess): string {
+  const texts = {
+    mounts: `the mount ${target} (${readOnly ? 'read-only' : 'writable'})`,
+    devices: `the device ${target}`,
+    capabilities: `the capability ${target}`,
+    users: `the user ${target}`,
+    ports: `the port ${target}`,
+    hostNetwork: 'the network of the node',
+    unisolated: 'isolation: none',
+    actions: 'actions on nodes',
+  };
+  return texts[kind];
+}
+
+function accessOfRuntime(spec: PlainSpec): HostAccess[] {
+  // The `user` of a container is a user of its image, which has no more power than root there.
+  if (spec.runtime !== 'container')
+    return [
+      ...listOf('users', spec.user === undefined ? [] : [spec.user]),
+      ...listOf('unisolated', spec.isolation === 'none' ? [''] : []),
+    ];
+  const { capabilities, devices = [], hostNetwork, mounts } = spec;
+  return [
+    ...mounts.map(({ readOnly, source }) => pathAccess('mounts', source, readOnly)),
+    ...devices.map(({ readOnly, source }) => pathAccess('devices', source, readOnly)),
+    ...listOf('capabilities', (capabilities?.add ?? []).map(withoutPrefix)),
+    ...listOf('hostNetwork', hostNetwork ? [''] : []),
+  ];
+}
+
+function covers(allowed: HostAccess, wanted: HostAccess): boolean {
+  if (allowed.kind !== wanted.kind || (allowed.readOnly && !wanted.readOnly)) return false;
+  return (
+    allowed.target === wanted.target ||
+    (allowed.kind === 'capabilities' && allowed.target === 'ALL')
+  );
+}
+
+/** `..` stays in the path, so it matches no allowance (HA1). */
+function pathAccess(kind: HostAccess['kind'], path: string, readOnly: boolean): HostAccess {
+  return { kind, target: path.replace(/\/\.?(?=\/|$)/g, '') || '/', readOnly };
+}
+
+function listOf(kind: HostAccess['kind'], targets: readonly unknown[]): HostAccess[] {
+  return targets.map((target) => ({ kind, target: String(target) }));
+}
+
+/** Container engines accept both `NET_ADMIN` and `CAP_NET_ADMIN`. */
+function withoutPrefix(capability: string): string {
+  return capability.replace(/^CAP_/, '');
+}

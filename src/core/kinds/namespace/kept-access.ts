@@ -1,0 +1,38 @@
+/** Tells an administrator what keeps its access to machines after an allowance has ended (HA3). */
+import {
+  beyondAllowance,
+  describeHostAccess,
+  type HostAccess,
+  hostAccessOf,
+  hostAccessOfTask,
+} from '../../access/host-access.ts';
+import { must } from '../../base/assert.ts';
+import { isEqual } from '../../base/equal.ts';
+import { namespaceOf } from '../../base/namespaces.ts';
+import { type DeclaredTask, workOf } from '../../model/task.ts';
+import type { Changes } from '../../orchestrator/changes.ts';
+import type { OrchestratorState } from '../../orchestrator/state.ts';
+import type { NamespaceSpec } from './schema.ts';
+
+/** Call it before the namespace gets its new spec. */
+export function warnOfKeptAccess(
+  state: OrchestratorState,
+  namespace: string,
+  { allow = {} }: NamespaceSpec,
+  changes: Changes,
+): void {
+  const before = (state.resource('Namespace', namespace)?.spec as NamespaceSpec | undefined)?.allow;
+  if (before === undefined || isEqual(before, allow)) return;
+  const warn = (subject: string, access: readonly HostAccess[]) => {
+    const wasAllowed = (one: HostAccess) => beyondAllowance([one], before).length === 0;
+    const kept = beyondAllowance(access, allow).filter(wasAllowed).map(describeHostAccess);
+    if (kept.length > 0)
+      changes.event(subject, `keeps ${kept.join(', ')}: no longer allowed`, 'warning');
+  };
+  for (const { generation, key, owner, specs } of state.services.values())
+    if (owner === 'user' && namespaceOf(key) === namespace)
+      warn(`service/${key}`, hostAccessOf(must(specs.get(generation), 'present spec')));
+  for (const { name, spec } of state.resourcesOf('Task'))
+    if (namespaceOf(name) === namespace)
+      warn(`task/${name}`, hostAccessOfTask(workOf(spec as DeclaredTask)));
+}

@@ -1,0 +1,49 @@
+/** `Namespace.spec.allow`: the access to machines that the users of a namespace may ask for. */
+import * as z from 'zod/mini';
+import { limits } from '../base/limits.ts';
+import { DEVICE_KIND_PATTERN } from './devices.ts';
+
+const PATH_PATTERN = /^(?:\/|(?:\/(?!\.\.?(?:\/|$))[^/\0]+)+\/?)$/;
+
+const listOf = <Item extends z.core.$ZodType>(item: Item) =>
+  z.optional(z.array(item).check(z.maxLength(limits.hostAllowances)));
+const text = z.string().check(z.maxLength(4096));
+
+const mountSchema = z.strictObject({
+  path: text.check(z.regex(PATH_PATTERN, 'an absolute path on the node, without "." and ".."')),
+  readOnly: z.optional(z.boolean()),
+});
+
+const isDevice = (device: string) =>
+  DEVICE_KIND_PATTERN.test(device) || (device.startsWith('/dev/') && PATH_PATTERN.test(device));
+
+export const hostAllowanceSchema = z
+  .strictObject({
+    mounts: listOf(mountSchema),
+    /** Paths for `devices`, and kinds for `resources.devices`. */
+    devices: listOf(
+      text.check(z.refine(isDevice, 'a path such as /dev/ttyUSB0, or a kind such as gpu')),
+    ),
+    capabilities: listOf(
+      z.string().check(z.regex(/^[A-Z_]{1,32}$/, 'a capability such as NET_ADMIN, or ALL')),
+    ),
+    users: listOf(z.string().check(z.regex(/^[A-Za-z_][\w.-]{0,31}$/, "a user's login name"))),
+    /** For `hostPort` and `publish`. Higher ports need no allowance. */
+    ports: listOf(z.int().check(z.minimum(1), z.maximum(1023))),
+    hostNetwork: z.optional(z.boolean()),
+    unisolated: z.optional(z.boolean()),
+    actions: z.optional(z.boolean()),
+  })
+  .check(({ issues, value: { mounts = [] } }) => {
+    const folders = mounts.map(({ path }) => path.replace(/\/?$/, '/'));
+    for (const [at, folder] of folders.entries()) {
+      const outer = mounts.find(({ readOnly }, other) => {
+        const candidate = folders[other] ?? folder;
+        return !readOnly && candidate !== folder && folder.startsWith(candidate);
+      });
+      if (outer === undefined) continue;
+      const message = `a container that writes to ${outer.path} could turn it into a link to any folder; allow only one of the two`;
+      issues.push({ code: 'custom', input: mounts, path: ['mounts', at, 'path'], message });
+    }
+  });
+export type HostAllowance = z.output<typeof hostAllowanceSchema>;

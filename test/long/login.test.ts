@@ -1,0 +1,103 @@
+/** `tendril login` at a real provider, and what its user may do on the machines of a cluster. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { certificateFingerprint } from '../../src/adapters/tls/fingerprint.ts';
+import { loadConfig } from '../../src/cli/context/config-file.ts';
+import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { IdentityProvider } from '../rig/identity-provider.ts';
+import { startCommand } from '../rig/running-command.ts';
+
+let provider: IdentityProvider;
+let site: Deployment;
+
+const manifest = (kind: string, name: string, spec: object) =>
+  JSON.stringify({ apiVersion: 'tendril/v1', kind, metadata: { name }, spec });
+const apply = (context: string, text: string) =>
+  site.cliWithInput(text, '--context', context, 'apply', '-f', '-');
+const asAda = (...words: string[]) => site.cli('--context', 'ada', ...words);
+
+async function declare(kind: string, name: string, spec: object): Promise<void> {
+  expect(await apply('root', manifest(kind, name, spec))).toMatchObject({ exitCode: 0 });
+}
+
+async function tokenOfAda(): Promise<string | undefined> {
+  const { contexts } = await loadConfig({ env: site.env, home: site.directory });
+  return contexts.find(({ name }) => name === 'ada')?.token;
+}
+
+beforeAll(async () => {
+  provider = await IdentityProvider.start();
+  site = await startDeployment({
+    clusters: { ulm: 1 },
+    flags: (name) => (name === 'root' ? ['--oidc-issuer', provider.issuer] : []),
+  });
+  await declare('Namespace', 'shop', {});
+  await declare('RoleBinding', 'shop', {
+    ...{ role: 'developer', groups: ['shop-team'], namespaces: ['shop'] },
+  });
+});
+
+afterAll(async () => {
+  await site?.close();
+  provider?.close();
+});
+
+test('a user signs in, and has the roles of her groups, also in a cluster', async () => {
+  provider.groups.set('ada', ['shop-team']);
+  // So short that each command renews it.
+  provider.idTokenSeconds = 20;
+  const { caPem, server } = await site.target('root');
+  const words = ['login', 'ada', '--server', server, '--fingerprint'];
+  expect((await site.cli(...words, '0'.repeat(64))).stderr).toContain('another fingerprint');
+  const login = startCommand(site, ...words, certificateFingerprint(caPem ?? ''));
+  const code = await site.until('a code', () => /the code (\S+)\./.exec(login.said.stderr)?.[1]);
+  await provider.confirm(code, 'ada');
+  expect(await login.ended, login.said.stderr).toBe(0);
+  const first = await tokenOfAda();
+
+  // At the same time, because the provider ends a login whose refresh token is used twice.
+  const answers = await Promise.all([asAda('whoami'), asAda('whoami', '--cluster', 'ulm')]);
+  for (const { stderr, stdout } of answers)
+    expect(stdout, stderr).toMatch(/oidc:ada@example.org.*developer/s);
+  expect(await tokenOfAda()).not.toBe(first);
+  expect((await asAda('get', 'users')).stderr).toContain('users.read');
+  expect((await site.cli('--context', 'ulm', 'login', 'x')).stderr).toContain('--oidc-issuer');
+});
+
+test('she gets access to machines while her namespace allows it', async () => {
+  const spec = { runtime: 'process', command: ['sleep', '1000000'], user: 'nobody' };
+  const service = manifest('Service', 'gpio.shop', spec);
+  expect((await apply('ada', service)).stderr).toContain('the user nobody needs host.user');
+  await declare('Namespace', 'shop', { allow: { users: ['nobody'] } });
+  expect(await apply('ada', service)).toMatchObject({ exitCode: 0 });
+  const [instance] = await site.running('root', 'gpio.shop', 1);
+  const exec = () => asAda('exec', 'gpio.shop', '--', 'id', '-un');
+  expect(await exec()).toMatchObject({ stdout: 'nobody\n' });
+
+  await declare('Namespace', 'shop', {});
+  expect((await exec()).stderr).toContain('the user nobody needs host.user');
+  expect((await asAda('events', '-n', 'shop')).stdout).toContain('keeps the user nobody');
+  expect(await site.running('root', 'gpio.shop', 1)).toMatchObject([{ id: instance?.id }]);
+  expect(await asAda('delete', 'service', 'gpio.shop')).toMatchObject({ exitCode: 0 });
+});
+
+test('a trusted label counts when the node and its cluster have it', async () => {
+  const label = (...words: string[]) => site.cli('--context', 'root', ...words, 'trusted/zone=pci');
+  await label('node', 'label', 'ulm/ulm-1');
+  await site.apply('root', 'pay', { placement: { labels: { 'trusted/zone': 'pci' } } });
+  await site.until('the reason', async () =>
+    (await site.api('root').instances('pay'))[0]?.reason.includes('lacks this label itself'),
+  );
+  expect(await label('cluster', 'label', 'ulm')).toMatchObject({ exitCode: 0 });
+  await site.running('root', 'pay', 1);
+});
+
+test('the provider takes her groups and her login away', async () => {
+  provider.groups.set('ada', []);
+  expect((await asAda('get', 'services', '-n', 'shop')).stderr).toContain('services.read');
+  provider.idTokenSeconds = 1;
+  await asAda('whoami');
+  provider.groups.delete('ada');
+  await site.until('the login has ended', async () =>
+    (await asAda('whoami')).stderr.includes('Sign in again: tendril login'),
+  );
+});
