@@ -52,7 +52,7 @@ test('refuses wrong claims', async () => {
     [{ teams: Array(limits.oidcGroups + 1).fill('a') }, 'its token has more than 200 groups'],
     [{ name: 'a'.repeat(limits.oidcTokenLength) }, 'its token is too long'],
   ] as const)
-    expect(await verify(await provider.sign(claims as object))).toBe(`login_refused: ${reason}`);
+    expect(await verify(await provider.sign(claims))).toBe(`login_refused: ${reason}`);
 });
 
 test('refuses tokens without a signature of the provider', async () => {

@@ -6,6 +6,8 @@ import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { IdentityProvider } from '../rig/identity-provider.ts';
 import { startCommand } from '../rig/running-command.ts';
 
+const WAIT_MS = 20_000;
+
 let provider: IdentityProvider;
 let site: Deployment;
 
@@ -49,7 +51,11 @@ test('a user signs in, and has the roles of her groups, also in a cluster', asyn
   const words = ['login', 'ada', '--server', server, '--fingerprint'];
   expect((await site.cli(...words, '0'.repeat(64))).stderr).toContain('another fingerprint');
   const login = startCommand(site, ...words, certificateFingerprint(caPem ?? ''));
-  const code = await site.until('a code', () => /the code (\S+)\./.exec(login.said.stderr)?.[1]);
+  const code = await site.until(
+    'a code',
+    () => /the code (\S+)\./.exec(login.said.stderr)?.[1],
+    WAIT_MS,
+  );
   await provider.confirm(code, 'ada');
   expect(await login.ended, login.said.stderr).toBe(0);
   const first = await tokenOfAda();
@@ -84,8 +90,11 @@ test('a trusted label counts when the node and its cluster have it', async () =>
   const label = (...words: string[]) => site.cli('--context', 'root', ...words, 'trusted/zone=pci');
   await label('node', 'label', 'ulm/ulm-1');
   await site.apply('root', 'pay', { placement: { labels: { 'trusted/zone': 'pci' } } });
-  await site.until('the reason', async () =>
-    (await site.api('root').instances('pay'))[0]?.reason.includes('lacks this label itself'),
+  await site.until(
+    'the reason',
+    async () =>
+      (await site.api('root').instances('pay'))[0]?.reason.includes('lacks this label itself'),
+    WAIT_MS,
   );
   expect(await label('cluster', 'label', 'ulm')).toMatchObject({ exitCode: 0 });
   await site.running('root', 'pay', 1);
@@ -97,7 +106,9 @@ test('the provider takes her groups and her login away', async () => {
   provider.idTokenSeconds = 1;
   await asAda('whoami');
   provider.groups.delete('ada');
-  await site.until('the login has ended', async () =>
-    (await asAda('whoami')).stderr.includes('Sign in again: tendril login'),
+  await site.until(
+    'the login has ended',
+    async () => (await asAda('whoami')).stderr.includes('Sign in again: tendril login'),
+    WAIT_MS,
   );
 });

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from 'jose';
+import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import Provider from 'oidc-provider';
 
 const CLIENT_ID = 'tendril';
@@ -81,7 +81,7 @@ export class IdentityProvider {
   }
 
   /** A token with the present key, and with claims that the provider might never issue. */
-  sign(claims: JWTPayload = {}): Promise<string> {
+  sign(claims: object = {}): Promise<string> {
     if (!this.#running) throw new Error('the provider does not run');
     const exp = Math.floor(Date.now() / 1000) + this.idTokenSeconds;
     return new SignJWT({ iss: this.issuer, aud: CLIENT_ID, sub: 'ada', exp, ...claims })
