@@ -13,12 +13,11 @@ import type { AuditFilter, Sender } from '../core/model/audit.ts';
 import { isConnected } from '../core/model/child-state.ts';
 import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
 import { CodedError } from '../core/model/errors.ts';
-import { hasFeature, versionOf } from '../core/model/features.ts';
+import { hasFeature } from '../core/model/features.ts';
 import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { OperationView } from '../core/model/operation.ts';
 import type { ReadingSubject, ReadingsView } from '../core/model/readings-view.ts';
 import type { RebalancePlan, RebalanceRequest } from '../core/model/rebalance.ts';
-import type { GroupView } from '../core/model/replicas.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { RunSelection, RunView } from '../core/model/run-view.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/self-organising.ts';
@@ -49,21 +48,19 @@ import { InstanceOutputs, type InstanceOutputsComponents } from './instance-outp
 import type { ChangedView } from './orchestrator-driver.ts';
 import { RequestChecker, type RequestCheckerComponents } from './request-checker.ts';
 import { RunEnds } from './run-ends.ts';
+import { type StatusViewComponents, statusView } from './status-view.ts';
 import { deleteVolume, type VolumeDeletionComponents } from './volume-deletion.ts';
 
 export interface BackendComponents
   extends Omit<RequestCheckerComponents, 'children'>,
     Pick<AuthenticatorComponents, 'oidcUserOf'>,
     InstanceOutputsComponents,
+    StatusViewComponents,
     VolumeDeletionComponents {
   readonly metrics: (withServices: boolean) => Promise<string>;
   /** Null if the operator gave no file. */
   readonly positions: UserPositions | null;
   readonly policyModule?: PolicyModule | null;
-  /** Null for a root. */
-  readonly parentUrl: () => string | null;
-  /** Null if the orchestrator does not know its replicas. */
-  readonly group: (() => GroupView) | null;
 }
 
 export interface BackendInit {
@@ -97,47 +94,7 @@ export class OrchestratorBackend {
   }
 
   status(): StatusView {
-    const { driver } = this.#components;
-    const { state } = driver.core;
-    const children = this.children();
-    const ofKind = (kind: ChildView['kind']) => {
-      const all = children.filter((child) => child.kind === kind);
-      return {
-        known: all.length,
-        connected: all.filter((child) => child.lastHeardMs !== null && isConnected(child)).length,
-      };
-    };
-    const services = this.services();
-    const wanted = services.reduce((sum, service) => sum + service.wanted, 0);
-    const running = services.reduce((sum, service) => sum + service.running, 0);
-    const { software, startedAtMs } = this.#init;
-    const parentUrl = this.#components.parentUrl();
-    return {
-      name: state.name,
-      level: parentUrl === null ? 'root' : 'cluster',
-      epoch: state.epoch,
-      software: versionOf(software),
-      startedAtMs,
-      parent:
-        parentUrl === null
-          ? null
-          : {
-              url: parentUrl,
-              connected: driver.parentConnected,
-              sinceMs: driver.parentSinceMs,
-              problem: driver.parentProblem,
-            },
-      nodes: ofKind('node'),
-      clusters: ofKind('cluster'),
-      services: services.length,
-      instances: {
-        wanted,
-        running,
-        waiting: [...state.instances.values()].filter((instance) => instance.child === null).length,
-      },
-      log: driver.core.logPosition,
-      group: this.#components.group?.() ?? null,
-    };
+    return statusView(this.#components, this.#init, this.children(), this.services());
   }
 
   resources(kind: ResourceKind): readonly ResourceView[] {
