@@ -58,10 +58,10 @@ const DESCRIBERS: { readonly [T in ClientRequest['type']]: Describer<T> } = {
     subject: `volume/${owner}/${name}`,
     details: { node: child },
   }),
-  createToken: ({ expiresAtMs, id, role, uses }) => ({
+  createToken: ({ expiresAtMs, id, role, user, uses }) => ({
     action: 'create',
     subject: `token/${id}`,
-    details: { role, uses, expiresAtMs },
+    details: { role, ...(user !== undefined && { user }), uses, expiresAtMs },
   }),
   revokeToken: ({ id }) => ({ action: 'revoke', subject: `token/${id}` }),
   registerChild: ({ kind, name }) => ({ ...ofChild(name, 'join'), details: { kind } }),
