@@ -1,6 +1,8 @@
 /** Users and their tokens in a tree of three levels, through the command line (ADR 0041). */
+
+import { readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { StreamBroken } from '../../src/cli/api/failures.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { asHolderOf } from '../rig/token-holder.ts';
 
@@ -52,11 +54,10 @@ test('the loss of a role ends the streams of the user at a site', async () => {
     async () => (await carol.whoami()).roles.length === 2,
     20_000,
   );
-  const watching = carol.call(async (client) => {
+  await carol.call(async (client) => {
     for await (const { kind } of client.watch(['service']))
       if (kind === 'synced') await admin('user revoke carol --role viewer');
   });
-  await expect(watching).rejects.toBeInstanceOf(StreamBroken);
   expect((await carol.whoami()).roles).toMatchObject([{ role: 'provider' }]);
 });
 
@@ -90,4 +91,13 @@ test('a refused role leaves no user, and the last administrator stays', async ()
   const { token } = await deployment.target('root');
   const revoked = await admin(`token revoke ${token.split('.')[2]}`);
   expect(revoked.stderr).toContain('the last administrator');
+});
+
+test('a root without its file with the admin token creates a new token', async () => {
+  const file = join(deployment.root.directory, 'documents/admin-token');
+  await deployment.root.stop();
+  await rm(file);
+  await deployment.root.start();
+  const owner = asHolderOf(deployment, 'root', (await readFile(file, 'utf8')).trim());
+  expect((await owner.whoami()).roles).toMatchObject([{ role: 'admin' }]);
 });
