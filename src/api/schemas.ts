@@ -16,7 +16,6 @@ import { blobReferenceSchema, hashSchema } from '../core/model/artifact.ts';
 import { connectionViewSchema } from '../core/model/connections.ts';
 import { chainVerdictSchema, decisionRecordSchema } from '../core/model/decisions.ts';
 import { ERRORS, type ErrorCode } from '../core/model/errors.ts';
-import { durationSchema } from '../core/model/fields.ts';
 import {
   caResponseSchema,
   issuedCertificatesSchema,
@@ -41,7 +40,7 @@ import {
   serviceSpecSchema,
 } from '../core/model/service.ts';
 import { checkProgram, taskSpecSchema } from '../core/model/task.ts';
-import { TOKEN_ROLES } from '../core/model/token.ts';
+import { createdTokenSchema } from '../core/model/token-schemas.ts';
 import {
   childViewSchema,
   chosenInstanceSchema,
@@ -153,16 +152,6 @@ export const migrateBodySchema = z.strictObject({
 });
 export const cordonBodySchema = z.strictObject({ cordoned: z.boolean() });
 export const drainBodySchema = z.strictObject({ draining: z.boolean() });
-export const createTokenBodySchema = z.strictObject({
-  role: z._default(z.enum(TOKEN_ROLES), 'user'),
-  /** With the role `user`. Default: the caller. */
-  user: z.optional(nameSchema),
-  /** Time until it expires. Default: 24 hours for machines, 90 days for users, otherwise never. */
-  ttl: z.optional(durationSchema),
-  /** The number of machines that can join with it. Default: 1. */
-  uses: z.optional(z.int().check(z.minimum(1), z.maximum(1_000_000))),
-});
-
 export const replicaRoleBodySchema = z.strictObject({ role: z.enum(REPLICA_ROLES) });
 
 export const runSchema = z.strictObject({
@@ -337,14 +326,6 @@ export const applyResultSchema = z.strictObject({
 });
 export type ApplyResult = z.output<typeof applyResultSchema>;
 export const applyAnswerSchema = list(applyResultSchema);
-
-export const createdTokenSchema = z.strictObject({
-  id: z.string(),
-  /** The token. It cannot be read again. */
-  token: z.string(),
-  /** Null: never. Older releases do not send it. */
-  expiresAtMs: z.optional(z.nullable(z.number())),
-});
 
 export const serviceListSchema = list(serviceViewSchema);
 export const versionListSchema = list(versionViewSchema);

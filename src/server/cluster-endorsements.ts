@@ -1,5 +1,5 @@
 /**
- * What a cluster shows to prove that it is below the CA in a user's token (formats/endorsements.ts).
+ * Proves that a cluster is below the CA in a user's token (formats/endorsements.ts).
  * The endorsements of the levels above are on disk, because the cluster may restart while it is cut
  * off. They expire with their certificates, so the cluster fetches them each day.
  */

@@ -117,6 +117,7 @@ const rules: Readonly<Record<string, Rule>> = {
   },
   cli: {
     modules: [
+      'core/access',
       'core/base',
       'core/formation',
       'core/kinds',

@@ -8,15 +8,10 @@ import { formatDuration } from '../../core/base/duration.ts';
 import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { USER_TOKEN_PREFIX } from '../../core/model/token.ts';
+import { createdTokenSchema, createTokenBodySchema } from '../../core/model/token-schemas.ts';
 import { type Api, type RouteContext, submit } from '../context.ts';
 import { invalid } from '../errors.ts';
-import {
-  createdTokenSchema,
-  createTokenBodySchema,
-  outcomeSchema,
-  tokenListSchema,
-  tokenParamsSchema,
-} from '../schemas.ts';
+import { outcomeSchema, tokenListSchema, tokenParamsSchema } from '../schemas.ts';
 
 const tags = ['tokens'];
 

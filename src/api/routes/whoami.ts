@@ -1,8 +1,8 @@
 /** Tells users who they are, and what they may do. */
 import { PERMISSIONS } from '../../core/access/permissions.ts';
 import { type Grant, isAllowed, ownUserOf, type Principal } from '../../core/access/principal.ts';
+import { type Whoami, whoamiSchema } from '../../core/model/whoami.ts';
 import type { Api } from '../context.ts';
-import { type Whoami, whoamiSchema } from '../user-schemas.ts';
 
 export function whoamiRoute(api: Api): void {
   api.get(

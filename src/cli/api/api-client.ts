@@ -7,7 +7,6 @@ import {
   applyAnswerSchema,
   chainVerdictSchema,
   clusterListSchema,
-  createdTokenSchema,
   decisionListSchema,
   decisionRecordSchema,
   eventListSchema,
@@ -41,6 +40,7 @@ import {
 import { type GroupView, groupViewSchema, type ReplicaRole } from '../../core/model/replicas.ts';
 import { type ServiceUsersView, serviceUsersViewSchema } from '../../core/model/self-organising.ts';
 import type { TokenRole } from '../../core/model/token.ts';
+import { createdTokenSchema } from '../../core/model/token-schemas.ts';
 import {
   type ChildView,
   type ChosenInstance,

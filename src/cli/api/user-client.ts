@@ -1,6 +1,5 @@
 /** The routes for users and role bindings. */
 import { list } from '../../api/schemas.ts';
-import { type Whoami, whoamiSchema } from '../../api/user-schemas.ts';
 import type { ResourceKind } from '../../core/kinds/kind.ts';
 import { encodeResource } from '../../core/kinds/registry.ts';
 import { roleBindingKind } from '../../core/kinds/role-binding/kind.ts';
@@ -11,6 +10,7 @@ import {
 } from '../../core/kinds/role-binding/schema.ts';
 import { userKind } from '../../core/kinds/user/kind.ts';
 import { API_VERSION } from '../../core/model/service.ts';
+import { type Whoami, whoamiSchema } from '../../core/model/whoami.ts';
 import { accept } from './accept.ts';
 import type { ApiTransport } from './transport.ts';
 

@@ -1,4 +1,4 @@
-/** The bodies and answers of the routes for users and tokens. */
+/** What the API tells users about themselves. */
 import * as z from 'zod/mini';
 
 export const whoamiSchema = z.strictObject({
