@@ -162,7 +162,7 @@ export class RaftLog implements Log {
     this.#queue.addLater({ type: 'transferRequested', to });
   }
 
-  /** On demand: this replica has something to decide, and wants to lead. */
+  /** This replica has something to decide, or a request for the leader. */
   wantLeadership(): void {
     this.#queue.addLater({ type: 'leadershipWanted' });
   }

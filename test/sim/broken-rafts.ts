@@ -401,7 +401,7 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
   'announces a shorter election timeout than it uses': {
     rule: 'F7: a leader sends heartbeats more often than the timeout that it has announced',
     file: 'src/core/raft/log-replication.ts',
-    find: 'electionTimeoutMs: electionTimeout.ms,',
+    find: 'electionTimeoutMs: idleness.isIdle ? init.electionTimeoutMaxMs : electionTimeout.ms,',
     replace: 'electionTimeoutMs: this.#replica.init.electionTimeoutMinMs,',
     run: 'stoppedLeaders',
     seed: 10,

@@ -47,7 +47,13 @@ export class AppendReceiver {
     const replica = this.#replica;
     const { log } = replica;
     const { previousIndex, previousTerm, entries } = message;
-    replica.electionTimeout.set(message.electionTimeoutMs, replica.nowMs);
+    // An idle follower keeps the election timeout of the busy group, for when it needs the leader.
+    if (message.quiesce && replica.init.leadership === 'standing')
+      replica.idleness.begin(replica.nowMs);
+    else {
+      replica.idleness.end(replica.nowMs);
+      replica.electionTimeout.set(message.electionTimeoutMs, replica.nowMs);
+    }
     if (previousIndex < log.firstIndex - 1 || log.termAt(previousIndex) !== previousTerm) {
       this.#respondWithoutAppending(from, message);
       this.#elections.setTimer();

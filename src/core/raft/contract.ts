@@ -51,7 +51,7 @@ export type RaftInput =
    */
   | { readonly type: 'readRequested'; readonly read: number }
   | { readonly type: 'transferRequested'; readonly to: ReplicaId }
-  /** On demand: this replica has something to decide. */
+  /** This replica has something to decide, or a request for the leader. */
   | { readonly type: 'leadershipWanted' }
   /** All writes up to this number are durable. */
   | { readonly type: 'persisted'; readonly write: number }

@@ -14,6 +14,7 @@
 import { assert } from '../base/assert.ts';
 import type { Random } from '../base/prng.ts';
 import type { GrantedVote } from './contract.ts';
+import { NO_READ } from './idleness.ts';
 import type { LeadershipTransfer } from './leadership-transfer.ts';
 import type { LogReplication } from './log-replication.ts';
 import { hasReplica, isOnlyVoter, isVoter, quorumOf, type ReplicaId } from './membership.ts';
@@ -66,6 +67,7 @@ export class Elections {
     if (term > replica.term) replica.setTermAndVote(term, null);
     replica.role = 'follower';
     replica.leader = leader;
+    replica.idleness.end(replica.nowMs);
     this.#transfer.cancel();
     this.#votes.clear();
     if (wasLeader) replica.progress.clear();
@@ -114,12 +116,28 @@ export class Elections {
    * timer.
    */
   setTimer(): void {
-    const { nowMs, electionTimeout, isQuiesced } = this.#replica;
+    const { nowMs, electionTimeout, idleness, isQuiesced } = this.#replica;
     const backoffMs = electionTimeout.backoffMs(this.#failedCampaigns);
     this.#timerAtMs =
       this.#canCampaign() && !isQuiesced
         ? nowMs + electionTimeout.ms + this.#random.next() * backoffMs
         : null;
+    if (this.#timerAtMs !== null && idleness.isIdle) this.#timerAtMs = nowMs + idleness.patienceMs;
+  }
+
+  /**
+   * F8: an idle follower waits for its leader as in a busy group. The leader answers with
+   * heartbeats, and the other followers ask it too. Returns whether this follower was idle.
+   */
+  askIdleLeader(): boolean {
+    const { idleness, init, nowMs, role, term, voters } = this.#replica;
+    if (role !== 'follower' || !idleness.end(nowMs)) return false;
+    this.#leaderHeardAtMs = nowMs;
+    this.setTimer();
+    for (const voter of voters)
+      if (voter !== init.id)
+        this.#replica.send(voter, { type: 'readRequest', term, read: NO_READ });
+    return true;
   }
 
   stopTimer(): void {
@@ -137,7 +155,7 @@ export class Elections {
       if (leader === null && !isQuiesced) this.#startFollowing();
       return;
     }
-    if (nowMs < this.#timerAtMs) return;
+    if (nowMs < this.#timerAtMs || this.askIdleLeader()) return;
     // The timer fires much too late, so this process was stopped and heard no leader for that
     // reason. Listen first.
     if (nowMs - this.#timerAtMs > electionTimeout.ms && role === 'follower') this.setTimer();
@@ -190,6 +208,7 @@ export class Elections {
       this.stopTimer(); // the demotion was committed after the timer had been set
       return;
     }
+    replica.idleness.end(replica.nowMs);
     replica.leader = null;
     this.#reads.refuseUnconfirmed();
     replica.quiesced = null;
@@ -252,6 +271,7 @@ export class Elections {
     attachment: Uint8Array | null,
   ): void {
     const replica = this.#replica;
+    if (!message.transfer) this.askIdleLeader();
     const refusesElection = this.#hearsLeader() && !message.transfer;
     if (!refusesElection && !message.pre && message.term > replica.term)
       this.becomeFollower(message.term, null);

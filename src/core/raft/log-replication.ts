@@ -3,6 +3,7 @@
  * the responses, and commits what a quorum has on disk. append-receiver.ts is the other side.
  */
 import { limits } from '../base/limits.ts';
+import { IDLE_AFTER_MS } from './idleness.ts';
 import { isOnlyVoter, type ReplicaId } from './membership.ts';
 import type { RaftMessageOf } from './messages.ts';
 import type { Progress } from './progress.ts';
@@ -136,7 +137,7 @@ export class LogReplication {
 
   #sendAppend(to: ReplicaId, progress: Progress, content: AppendContent): void {
     const { previousIndex, previousTerm, entries, quiesce } = content;
-    const { term, commit, nowMs, electionTimeout } = this.#replica;
+    const { term, commit, nowMs, electionTimeout, idleness, init } = this.#replica;
     // A follower that needs compacted entries is probed at the start of the log, so `previousIndex`
     // says nothing about it. Use `match` as well, or the same commit index is sent again and again.
     const known = Math.max(progress.match, previousIndex + entries.length);
@@ -147,11 +148,11 @@ export class LogReplication {
       previousIndex,
       previousTerm,
       entries,
-      quiesce,
+      quiesce: quiesce || idleness.isIdle,
       commit,
       round: this.#reads.round,
       sentAtMs: nowMs,
-      electionTimeoutMs: electionTimeout.ms,
+      electionTimeoutMs: idleness.isIdle ? init.electionTimeoutMaxMs : electionTimeout.ms,
     });
   }
 
@@ -246,15 +247,43 @@ export class LogReplication {
     const { progress, nowMs, electionTimeout } = this.#replica;
     if (nowMs < this.#quorumAtMs) return false;
     this.#quorumAtMs = nowMs + electionTimeout.ms;
-    return !progress.checkQuorum(this.#replica.voters);
+    // An idle leader has sent one heartbeat only, so it asks again before it steps down.
+    return !progress.checkQuorum(this.#replica.voters) && !this.endIdleness();
+  }
+
+  /** Returns whether the group was idle. */
+  endIdleness(): boolean {
+    const { electionTimeout, idleness, nowMs, role } = this.#replica;
+    if (role !== 'leader' || !idleness.end(nowMs)) return false;
+    this.#replica.activeAtMs = nowMs;
+    this.#heartbeatAtMs = nowMs;
+    this.#quorumAtMs = nowMs + electionTimeout.ms;
+    return true;
+  }
+
+  /** On a slow link, the usual heartbeats are seldom enough. */
+  get #mayIdle(): boolean {
+    const { activeAtMs, commit, electionTimeout, idleness, init, log, nowMs } = this.#replica;
+    return (
+      init.leadership === 'standing' &&
+      nowMs - activeAtMs >= IDLE_AFTER_MS &&
+      electionTimeout.ms <= idleness.heartbeatMs / 2 &&
+      commit === log.lastIndex &&
+      [...this.#replica.progress].every(([, one]) => one.match === commit || !one.isRecentlyActive)
+    );
   }
 
   sendHeartbeatsIfDue(): void {
-    const { progress: followers, nowMs, electionTimeout } = this.#replica;
+    const { progress: followers, nowMs, electionTimeout, idleness } = this.#replica;
     if (nowMs < this.#heartbeatAtMs) return;
     this.#adaptElectionTimeout();
+    if (this.#mayIdle) idleness.begin(nowMs);
+    else this.endIdleness();
     this.#heartbeatAtMs = nowMs + electionTimeout.heartbeatMs;
     this.#quorumAtMs = Math.min(this.#quorumAtMs, nowMs + electionTimeout.ms);
+    // The first idle heartbeats come at the usual pace, because one of them may be lost.
+    if (idleness.hasLasted(electionTimeout.ms, nowMs))
+      this.#heartbeatAtMs = this.#quorumAtMs = nowMs + idleness.heartbeatMs;
     for (const [id, progress] of followers) {
       this.#retryIfOverdue(progress);
       this.#sendHeartbeat(id, progress, false);

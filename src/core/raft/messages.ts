@@ -99,7 +99,7 @@ export type RaftMessage =
       readonly electionTimeoutMs: number;
       /**
        * On demand: the group quiesces. No message follows, and followers stop their election
-       * timers.
+       * timers. Standing: the leader is idle, see idleness.ts.
        */
       readonly quiesce: boolean;
     }

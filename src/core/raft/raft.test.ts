@@ -26,6 +26,7 @@ const SEEDS: Readonly<Record<RunName, number>> = {
   interruptedLeaders: 50,
   stoppedLeaders: 30,
   slowReplica: 10,
+  idleLeader: 20,
 };
 
 /**

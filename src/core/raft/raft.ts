@@ -17,6 +17,7 @@
  *   snapshot-receiver.ts     section 7     the follower
  *   membership-changes.ts    4.1           one replica at a time; learners (4.2.1)
  *   reads.ts                 6.4           linearizable reads without writing to the log
+ *   idleness.ts              ADR 0045      standing leadership: an idle leader sends few heartbeats
  *   quiescence.ts            ADR 0013      leadership on demand: an idle group has no leader
  *
  * The driver has three duties. It carries out the effects of a step in their order before the next
@@ -36,12 +37,14 @@
  *  F6. Safety never depends on a clock.
  *  F7. The pause between two heartbeats of a leader is shorter than the election timeout that it
  *      has announced to its followers.
+ *  F8. Once a follower of an idle group needs the leader, the usual election timeout applies.
  */
 import { unreachable } from '../base/assert.ts';
 import type { Random } from '../base/prng.ts';
 import { AppendReceiver } from './append-receiver.ts';
 import type { RaftEffect, RaftInit, RaftInput, RaftRole, RestoredReplica } from './contract.ts';
 import { Elections } from './elections.ts';
+import { needsLeader } from './idleness.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
 import { LogReplication } from './log-replication.ts';
 import type { Membership, ReplicaId } from './membership.ts';
@@ -140,7 +143,7 @@ export class Raft {
 
   get status(): RaftStatus {
     const replica = this.#replica;
-    const { nowMs, electionTimeout, progress } = replica;
+    const { nowMs, electionTimeout, idleness, progress } = replica;
     return {
       role: replica.role,
       term: replica.term,
@@ -158,7 +161,7 @@ export class Raft {
       unresponsive: this.#liveness.unresponsive(
         this.#askedPeers,
         nowMs,
-        electionTimeout.unresponsiveMs,
+        idleness.silenceMs(electionTimeout.unresponsiveMs, nowMs),
       ),
     };
   }
@@ -196,6 +199,7 @@ export class Raft {
   step(nowMs: number, input: RaftInput): readonly RaftEffect[] {
     const replica = this.#replica;
     replica.nowMs = nowMs;
+    if (replica.init.leadership === 'standing' && needsLeader(input)) this.#wake();
     this.#dispatch(input);
     if (replica.role === 'leader') this.#advanceLeader();
     // After losing its quorum, a former leader still expects answers: it campaigns when its next
@@ -209,6 +213,12 @@ export class Raft {
     replica.save();
     if (!hasEntries) this.#deliver();
     return replica.takeEffects();
+  }
+
+  #wake(): void {
+    this.#replica.activeAtMs = this.#replica.nowMs;
+    if (this.#replica.role === 'leader') this.#replication.endIdleness();
+    else this.#elections.askIdleLeader();
   }
 
   #dispatch(input: RaftInput): void {

@@ -8,6 +8,7 @@ import type { RaftEffect, RaftInit, RaftRole, RestoredReplica, TermAndVote } fro
 import { DiskWrites } from './disk-writes.ts';
 import { ElectionTimeout } from './election-timeout.ts';
 import { EntryLog } from './entry-log.ts';
+import { Idleness } from './idleness.ts';
 import {
   decodeMembership,
   type Membership,
@@ -21,6 +22,7 @@ import { ProgressTracker } from './progress-tracker.ts';
 export class ReplicaState {
   readonly init: RaftInit;
   readonly electionTimeout: ElectionTimeout;
+  readonly idleness: Idleness;
   /** The time of the present step. */
   nowMs = 0;
   #effects: RaftEffect[] = [];
@@ -62,6 +64,7 @@ export class ReplicaState {
     const after = entries.filter(({ index }) => index > base);
     this.init = init;
     this.electionTimeout = new ElectionTimeout(init);
+    this.idleness = new Idleness(init);
     this.#hard = hard;
     this.log = new EntryLog(base, snapshot?.term ?? 0, after);
     this.memberships = new MembershipHistory(base, snapshot?.membership ?? init.membership);

@@ -3,6 +3,7 @@
  */
 import type { Cluster } from './cluster.ts';
 import type { Print } from './digest.ts';
+import { idleLeader } from './idle-runs.ts';
 import {
   highLatency,
   interruptedLeaders,
@@ -32,6 +33,7 @@ export const runs = {
   interruptedLeaders,
   stoppedLeaders,
   slowReplica,
+  idleLeader,
 } as const satisfies Readonly<Record<string, RaftRun>>;
 
 export type RunName = keyof typeof runs;

@@ -1,0 +1,62 @@
+/**
+ * Standing leadership in an idle group (ADR 0045). Heartbeats are most of its CPU time, so the
+ * leader sends few while no client needs it. They have the flag `quiesce`, and announce the longest
+ * election timeout.
+ *
+ * A follower that needs the leader, or misses a heartbeat, asks the others for a read. This ends
+ * the idle time for all of them, and their usual election timeout begins. So a client waits for the
+ * replacement of a silent leader no longer than in a busy group.
+ */
+import type { RaftInit, RaftInput } from './contract.ts';
+
+/** A group is idle after this time without proposals and reads. */
+export const IDLE_AFTER_MS = 10_000;
+
+/** No read has this number, so the response is ignored. */
+export const NO_READ = 0;
+
+/** Whether this input ends the idle time. */
+export function needsLeader(input: RaftInput): boolean {
+  if (input.type === 'messageReceived') return input.message.type === 'readRequest';
+  return !['timePassed', 'persisted', 'snapshotTaken'].includes(input.type);
+}
+
+export class Idleness {
+  /** The pause between the heartbeats of an idle leader. */
+  readonly heartbeatMs: number;
+  /** An idle follower asks for its leader after this time without a heartbeat. */
+  readonly patienceMs: number;
+  #sinceMs: number | null = null;
+  #endedAtMs = Number.NEGATIVE_INFINITY;
+
+  /** Both times are below the longest election timeout, for which earlier releases wait (F7). */
+  constructor({ electionTimeoutMaxMs }: Pick<RaftInit, 'electionTimeoutMaxMs'>) {
+    this.heartbeatMs = (electionTimeoutMaxMs * 2) / 3;
+    this.patienceMs = (electionTimeoutMaxMs * 5) / 6;
+  }
+
+  get isIdle(): boolean {
+    return this.#sinceMs !== null;
+  }
+
+  hasLasted(ms: number, nowMs: number): boolean {
+    return this.#sinceMs !== null && nowMs - this.#sinceMs >= ms;
+  }
+
+  /** How long a peer may be silent that normally answers within `ms`. */
+  silenceMs(ms: number, nowMs: number): number {
+    return this.isIdle || nowMs - this.#endedAtMs < ms ? ms + this.heartbeatMs : ms;
+  }
+
+  begin(nowMs: number): void {
+    this.#sinceMs ??= nowMs;
+  }
+
+  /** Returns whether the group was idle. */
+  end(nowMs: number): boolean {
+    if (this.#sinceMs === null) return false;
+    this.#sinceMs = null;
+    this.#endedAtMs = nowMs;
+    return true;
+  }
+}
