@@ -103,6 +103,7 @@ export async function createApi(
     ...others,
     limits,
     streams: new OpenStreams({ clock: components.clock, identify: senders.identify }, limits),
+    listTurns: new FairQueue(setImmediate),
     blobAccess: components.blobs && new BlobAccess(components.blobs),
   };
   const served = new Set<Duplex>();
@@ -180,7 +181,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
   systemRoutes(routes, openApiDocument);
   prometheusRoutes(routes, context);
   if (context.oidc) loginRoute(routes, context.oidc);
-  resourceRoutes(routes);
+  resourceRoutes(routes, context);
   serviceRoutes(routes);
   resolveRoute(routes);
   applyRoutes(routes);

@@ -32,6 +32,7 @@ import type {
   ViewChange,
   VolumeView,
 } from '../core/model/views.ts';
+import type { LongList } from '../core/orchestrator/listed-names.ts';
 import type { LogQuery } from '../ports/runtime.ts';
 
 /** Running instances by what would happen to them. */
@@ -66,6 +67,8 @@ export interface Backend {
   directory(service: string): ServiceDirectory | null;
   /** The instance for a user with this address. Throws `not_found` or `unavailable`. */
   resolve(service: string, user: string): ChosenInstance;
+  /** Without views, which take time. */
+  names(list: LongList): readonly string[];
   instances(): readonly InstanceView[];
   instance(id: string): InstanceView | null;
   children(): readonly ChildView[];

@@ -10,6 +10,7 @@ import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError, type ErrorDetail, withoutTitle } from '../core/model/errors.ts';
 import { validate } from '../core/model/validation.ts';
 import type { ChildView } from '../core/model/views.ts';
+import { viewsOf } from './access/listings.ts';
 import type { UserBackend } from './access/user-backend.ts';
 import { readAnswer } from './child-api.ts';
 import type { RouteContext } from './context.ts';
@@ -45,11 +46,12 @@ interface ListsBelow<L> {
 
 export async function nodesBelow(
   context: ChildContext,
+  clusters: readonly ChildView[],
   withinMs: number,
   signal: AbortSignal,
 ): Promise<NodeList> {
   const request = { path: '/v1/nodes', schema: nodeListSchema, withinMs, signal };
-  const { lists, unanswered } = await listsBelow(context, request);
+  const { lists, unanswered } = await listsBelow(context, request, clusters);
   // Clients build a tree from the paths. Thousands of levels would end the view of all clusters.
   const isPossible = ({ name }: ChildView) => name.length <= limits.nodePathLength;
   return {
@@ -70,8 +72,8 @@ export function inCluster<T extends { readonly name: string }>(
 export async function listsBelow<L extends { readonly unanswered: Unanswered }>(
   context: ChildContext,
   request: ListRequest<L>,
+  clusters: readonly ChildView[] = [...viewsOf(context.backend.listings.children('cluster'))],
 ): Promise<ListsBelow<L>> {
-  const clusters = context.backend.children().filter((child) => child.kind === 'cluster');
   const answers = await Promise.all(
     clusters.map(async (child) => ({
       cluster: child.name,

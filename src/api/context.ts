@@ -13,6 +13,7 @@ import type { ZodTypeProvider } from 'fastify-type-provider-zod';
 import type { Permission } from '../core/access/permissions.ts';
 import type { Principal } from '../core/access/principal.ts';
 import type { ProgramObjects } from '../core/artifacts/program-objects.ts';
+import type { FairQueue } from '../core/base/fair-queue.ts';
 import type { limits } from '../core/base/limits.ts';
 import type { BlobReference, FolderFile } from '../core/model/artifact.ts';
 import type { Sender } from '../core/model/audit.ts';
@@ -197,6 +198,8 @@ export interface RouteContext extends Omit<ApiComponents, 'backend'> {
   readonly blobAccess: BlobAccess | undefined;
   readonly limits: ApiLimits;
   readonly streams: OpenStreams;
+  /** By user (PG3). */
+  readonly listTurns: FairQueue;
 }
 
 export type Api = FastifyInstance<

@@ -6,8 +6,10 @@
  * an event `error` if more than `watchBacklog` events wait, or if two heartbeats were not read.
  */
 import type { FastifyReply } from 'fastify';
+import { limits } from '../core/base/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { Clock } from '../ports/clock.ts';
+import type { RouteContext } from './context.ts';
 import { errorBody } from './errors.ts';
 
 export interface OutgoingEvent {
@@ -22,7 +24,13 @@ export interface EventStreamLimits {
   readonly lingerMs: number;
 }
 
+export interface EventStreamComponents
+  extends Pick<RouteContext, 'clock' | 'defect' | 'listTurns'> {
+  readonly limits: EventStreamLimits;
+}
+
 export class EventStream {
+  readonly #components: EventStreamComponents;
   readonly #reply: FastifyReply;
   readonly #clock: Clock;
   readonly #limits: EventStreamLimits;
@@ -31,6 +39,7 @@ export class EventStream {
   #start: Iterator<OutgoingEvent> | null;
   #unreadHeartbeats = 0;
   #ended = false;
+  #isAwaitingTurn = false;
   #cancelTimer: () => void = () => {};
 
   /** `start`: events to send first, before those of `put`. */
@@ -38,8 +47,9 @@ export class EventStream {
     reply: FastifyReply,
     signal: AbortSignal,
     start: Iterable<OutgoingEvent>,
-    components: { readonly clock: Clock; readonly limits: EventStreamLimits },
+    components: EventStreamComponents,
   ) {
+    this.#components = components;
     this.#reply = reply;
     this.#clock = components.clock;
     this.#limits = components.limits;
@@ -71,12 +81,33 @@ export class EventStream {
     else this.#flush();
   }
 
+  /** PG3: the first events can be many, so they take turns with lists. */
   #flush(): void {
+    if (this.#start === null) this.#writeUntil(Number.POSITIVE_INFINITY);
+    else if (!this.#isAwaitingTurn && !this.#reply.raw.writableNeedDrain) {
+      this.#isAwaitingTurn = true;
+      this.#components.listTurns.add(this.#reply.request.principal.name, () => this.#takeTurn());
+    }
+  }
+
+  #takeTurn(): void {
+    this.#isAwaitingTurn = false;
+    try {
+      this.#writeUntil(this.#clock.elapsedMs() + limits.listPartMs);
+      this.#flush();
+    } catch (error) {
+      this.#components.defect(error, `GET ${this.#reply.request.routeOptions.url}`);
+      this.#end();
+    }
+  }
+
+  #writeUntil(endMs: number): void {
     while (!this.#ended && !this.#reply.raw.writableNeedDrain) {
       const event = this.#next();
       if (event === null) return;
       this.#unreadHeartbeats = 0;
       this.#write(event);
+      if (this.#clock.elapsedMs() >= endMs) return;
     }
   }
 

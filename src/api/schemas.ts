@@ -59,12 +59,20 @@ export function list<T extends z.core.$ZodType>(item: T) {
   return z.strictObject({ items: z.array(item) });
 }
 
+/** `next`: the cursor of the next page, if there is one. */
+export function page<T extends z.core.$ZodType>(item: T) {
+  return z.extend(list(item), { next: z.optional(z.string()) });
+}
+
 /** A whole number in a query string. */
-export function integerText(max: number) {
+export function integerText(max: number, min = 0) {
   const text = z.string().check(z.regex(/^\d{1,15}$/, 'expected a whole number'));
   // The OpenAPI document shows a number.
-  z.globalRegistry.add(text, { type: 'integer', minimum: 0, maximum: max, pattern: undefined });
-  return z.pipe(text, z.pipe(z.transform(Number), z.number().check(z.maximum(max))));
+  z.globalRegistry.add(text, { type: 'integer', minimum: min, maximum: max, pattern: undefined });
+  return z.pipe(
+    text,
+    z.pipe(z.transform(Number), z.number().check(z.minimum(min), z.maximum(max))),
+  );
 }
 
 export const flag = z.pipe(
@@ -86,7 +94,7 @@ const runIdSchema = z
   );
 export const runParamsSchema = z.strictObject({ name: runIdSchema });
 /** To read a service. A cluster also has those of its parent, such as `parent:web-3`. */
-const readNameSchema = z
+export const readNameSchema = z
   .string()
   .check(
     z.regex(new RegExp(`^(?:${FULL_NAME_SOURCE}|parent:${ID_SOURCE})$`), `a name has ${NAME_HINT}`),
@@ -214,7 +222,6 @@ export const runsQuerySchema = z.strictObject({
 });
 export const runQuerySchema = z.strictObject({ waitMs: z.optional(integerText(30_000)) });
 
-export const instancesQuerySchema = z.strictObject({ service: z.optional(readNameSchema) });
 export const nodesQuerySchema = z.strictObject({
   recursive: z.optional(flag),
   /** Time limit for the answers of clusters. */
@@ -327,17 +334,16 @@ export const applyResultSchema = z.strictObject({
 export type ApplyResult = z.output<typeof applyResultSchema>;
 export const applyAnswerSchema = list(applyResultSchema);
 
-export const serviceListSchema = list(serviceViewSchema);
+export const serviceListSchema = page(serviceViewSchema);
 export const versionListSchema = list(versionViewSchema);
-export const instanceListSchema = list(instanceViewSchema);
-export const clusterListSchema = list(childViewSchema);
+export const instanceListSchema = page(instanceViewSchema);
+export const clusterListSchema = page(childViewSchema);
 export const tokenListSchema = list(tokenViewSchema);
 export const volumeListSchema = list(volumeViewSchema);
 export const eventListSchema = list(eventViewSchema);
 export const decisionListSchema = list(decisionRecordSchema);
 export { chainVerdictSchema, decisionRecordSchema };
-export const nodeListSchema = z.strictObject({
-  items: z.array(childViewSchema),
+export const nodeListSchema = z.extend(page(childViewSchema), {
   /** Clusters whose nodes are missing from `items`, and why. */
   unanswered: z.array(z.strictObject({ cluster: z.string(), reason: z.string() })),
 });

@@ -34,6 +34,7 @@ import type {
   ViewChange,
   VolumeView,
 } from '../core/model/views.ts';
+import { type LongList, listedNames } from '../core/orchestrator/listed-names.ts';
 import { operationView } from '../core/orchestrator/operation-view.ts';
 import { serviceView, versionViews } from '../core/orchestrator/service-views.ts';
 import { waitingRunView } from '../core/orchestrator/task-places.ts';
@@ -176,6 +177,8 @@ export class OrchestratorBackend {
     const { instance, address, port } = chosen.destination;
     return { instance, address, port, why: chosen.why };
   }
+
+  readonly names = (list: LongList) => listedNames(this.#state, list);
 
   instances(): readonly InstanceView[] {
     const context = this.#context();

@@ -33,12 +33,12 @@ import { type ChildCall, callChild } from '../child-api.ts';
 import { refusalError } from '../errors.ts';
 import type { BlobAccess } from './blob-access.ts';
 import { forwardingHeaders } from './forwarding.ts';
+import { Listings, viewsOf } from './listings.ts';
 import { checkPermission, needsOf, scopeOfResource } from './needs.ts';
 import {
   seesChild,
   seesEvent,
   seesInstance,
-  seesResource,
   seesService,
   seesToken,
   visibleChange,
@@ -52,6 +52,7 @@ type Internal =
   | 'principalOf'
   | 'refuseEscalation'
   | 'rateLimitOf'
+  | 'names'
   | 'dialChild'
   | 'knowsUsers';
 
@@ -101,11 +102,12 @@ export class UserBackend implements Omit<Backend, Internal> {
     return this.#with('system.read').metrics(this.#may('services.read'));
   }
 
+  get listings(): Listings {
+    return new Listings(this.#backend, this.principal);
+  }
+
   resources(kind: ResourceKind) {
-    return this.#backend
-      .resources(kind)
-      .filter(({ name }) => seesResource(this.principal, kind, name))
-      .map((view) => visibleResource(this.principal, view));
+    return [...viewsOf(this.listings.resources(kind))];
   }
 
   resource(kind: ResourceKind, name: string) {
@@ -161,7 +163,7 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   instances() {
-    return this.#backend.instances().filter(({ id }) => seesInstance(this.principal, id));
+    return [...viewsOf(this.listings.instances())];
   }
 
   instance(id: string) {
@@ -178,10 +180,7 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   children() {
-    return this.#backend
-      .children()
-      .filter(({ name }) => seesChild(this.principal, name))
-      .map((view) => visibleChild(this.principal, view));
+    return [...viewsOf(this.listings.children())];
   }
 
   child(name: string) {

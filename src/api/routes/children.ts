@@ -1,12 +1,15 @@
 /** Nodes and clusters have the same routes, because a parent treats a cluster like a node. */
 
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import * as z from 'zod/mini';
 import { CodedError } from '../../core/model/errors.ts';
 import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/node-use.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import { type ChildView, childViewSchema } from '../../core/model/views.ts';
+import { narrow, viewsOf } from '../access/listings.ts';
 import { forwardBelow, nodesBelow, splitBelow, TOLERANT_HEADER } from '../child-clusters.ts';
 import { type Api, callSignal, type RouteContext, submit } from '../context.ts';
+import { PAGES_DESCRIPTION, pageFields, pageOf, sendList } from '../lists.ts';
 import {
   type ApplyOutcome,
   clusterListSchema,
@@ -23,6 +26,13 @@ import {
 type Kind = 'node' | 'cluster';
 
 export function childRoutes(api: Api, context: RouteContext): void {
+  listRoutes(api, context);
+  usageRoute(api, context);
+  oneChildRoutes(api, context, 'node');
+  oneChildRoutes(api, context, 'cluster');
+}
+
+function listRoutes(api: Api, context: RouteContext): void {
   api.get(
     '/v1/nodes',
     {
@@ -31,26 +41,36 @@ export function childRoutes(api: Api, context: RouteContext): void {
         summary: 'Lists the nodes of this orchestrator',
         description:
           'With recursive=true, the nodes of all clusters below are included, with names such as `garching/n2`. ' +
-          '`unanswered` lists the clusters that did not answer in time.',
+          `\`unanswered\` lists the clusters that did not answer in time. ${PAGES_DESCRIPTION} ` +
+          'The nodes of one cluster are in one page, even if they are more.',
         tags: ['nodes'],
-        querystring: nodesQuerySchema,
+        querystring: z.extend(nodesQuerySchema, pageFields),
         response: { 200: nodeListSchema },
       },
       config: { permission: 'nodes.read', reachesClusters: true },
     },
     async (request, reply) => {
       const { recursive, withinMs } = request.query;
-      const own = request.backend.children().filter((child) => child.kind === 'node');
-      if (!recursive) return { items: own, unanswered: [] };
+      const { backend, query } = request;
+      const listing = backend.listings.children(recursive ? undefined : 'node');
+      const page = pageOf(listing, query, (name) => backend.child(name)?.summary?.nodes ?? 1);
+      const [inPage, clusters] = [new Set(page.names), backend.listings.children('cluster')];
+      const asked = [...viewsOf(narrow(clusters, (name) => inPage.has(name)))];
       const { signal } = callSignal(reply, context.clock);
-      const below = await nodesBelow(
-        { ...context, backend: request.backend },
-        withinMs ?? context.limits.childAnswerMs,
+      const waitMs = withinMs ?? context.limits.childAnswerMs;
+      const { items, unanswered } = await nodesBelow(
+        { ...context, backend },
+        asked,
+        waitMs,
         signal,
       );
-      const items = [...own, ...below.items];
       const isOldParent = withinMs !== undefined && !request.headers[TOLERANT_HEADER];
-      return { items: isOldParent ? items.map(withoutUse) : items, unanswered: below.unanswered };
+      const nodes = (function* () {
+        for (const views of [viewsOf(page), items])
+          for (const view of views)
+            if (view.kind === 'node') yield isOldParent ? withoutUse(view) : view;
+      })();
+      return sendList(context, reply, nodes, { unanswered, next: page.next });
     },
   );
 
@@ -60,16 +80,21 @@ export function childRoutes(api: Api, context: RouteContext): void {
       schema: {
         operationId: 'listClusters',
         summary: 'Lists the clusters of this orchestrator',
+        description: PAGES_DESCRIPTION,
         tags: ['clusters'],
+        querystring: z.strictObject(pageFields),
         response: { 200: clusterListSchema },
       },
       config: { permission: 'nodes.read', reachesClusters: true },
     },
-    (request) => ({
-      items: request.backend.children().filter((child) => child.kind === 'cluster'),
-    }),
+    ({ backend, query }, reply) => {
+      const page = pageOf(backend.listings.children('cluster'), query);
+      return sendList(context, reply, viewsOf(page), { next: page.next });
+    },
   );
+}
 
+function usageRoute(api: Api, context: RouteContext): void {
   api.get(
     '/v1/nodes/:name/usage',
     {
@@ -94,9 +119,6 @@ export function childRoutes(api: Api, context: RouteContext): void {
       return request.backend.usageOf(name);
     },
   );
-
-  oneChildRoutes(api, context, 'node');
-  oneChildRoutes(api, context, 'cluster');
 }
 
 function withoutUse({ use: _, ...child }: ChildView): ChildView {

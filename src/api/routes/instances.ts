@@ -1,22 +1,32 @@
 /** Instances and their output. */
 import * as z from 'zod/mini';
+import { namespaceOfId } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { namespaceNameSchema } from '../../core/model/names.ts';
 import { instanceViewSchema } from '../../core/model/views.ts';
+import { narrow, viewsOf } from '../access/listings.ts';
 import { splitBelow } from '../child-clusters.ts';
 import { type Api, type RouteContext, submit } from '../context.ts';
 import { invalid } from '../errors.ts';
+import { PAGES_DESCRIPTION, pageFields, pageOf, sendList } from '../lists.ts';
 import {
   flag,
   instanceListSchema,
   instanceParamsSchema,
-  instancesQuerySchema,
   integerText,
   migrateBodySchema,
   outcomeSchema,
+  readNameSchema,
 } from '../schemas.ts';
 import { sendStream } from '../streams.ts';
 
 const tags = ['instances'];
+
+const instancesQuerySchema = z.strictObject({
+  service: z.optional(readNameSchema),
+  namespace: z.optional(namespaceNameSchema),
+  ...pageFields,
+});
 
 const logsQuerySchema = z.strictObject({
   follow: z.optional(flag),
@@ -29,29 +39,31 @@ const logsQuerySchema = z.strictObject({
 });
 
 export function instanceRoutes(api: Api, context: RouteContext): void {
-  viewRoutes(api);
+  viewRoutes(api, context);
   migrateRoute(api);
   logsRoute(api, context);
 }
 
-function viewRoutes(api: Api): void {
+function viewRoutes(api: Api, context: RouteContext): void {
   api.get(
     '/v1/instances',
     {
       schema: {
         operationId: 'listInstances',
         summary: 'Lists all instances, or those of a service',
+        description: PAGES_DESCRIPTION,
         tags,
         querystring: instancesQuerySchema,
         response: { 200: instanceListSchema },
       },
       config: { permission: 'services.read' },
     },
-    ({ backend, query: { service } }) => ({
-      items: backend
-        .instances()
-        .filter((instance) => service === undefined || instance.service === service),
-    }),
+    ({ backend, query }, reply) => {
+      const { namespace, service } = query;
+      const isWanted = (id: string) => namespace === undefined || namespaceOfId(id) === namespace;
+      const page = pageOf(narrow(backend.listings.instances(service), isWanted), query);
+      return sendList(context, reply, viewsOf(page), { next: page.next });
+    },
   );
 
   api.get(

@@ -1,22 +1,32 @@
 /** The routes of all kinds of resources: list, get, put and delete. */
 
+import * as z from 'zod/mini';
 import { namespaceOf } from '../../core/base/namespaces.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
 import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { type Api, submit } from '../context.ts';
+import { namespaceNameSchema } from '../../core/model/names.ts';
+import { narrow, viewsOf } from '../access/listings.ts';
+import { scopeOfResource } from '../access/needs.ts';
+import { type Api, type RouteContext, submit } from '../context.ts';
 import { invalid } from '../errors.ts';
-import { list, nameParamsSchema, outcomeSchema, readParamsSchema } from '../schemas.ts';
+import { PAGES_DESCRIPTION, pageFields, pageOf, sendList } from '../lists.ts';
+import { nameParamsSchema, outcomeSchema, page, readParamsSchema } from '../schemas.ts';
 
-export function resourceRoutes(api: Api): void {
+const listQuerySchema = z.strictObject({
+  namespace: z.optional(namespaceNameSchema),
+  ...pageFields,
+});
+
+export function resourceRoutes(api: Api, context: RouteContext): void {
   for (const kind of KINDS) {
-    readRoutes(kind, api);
+    readRoutes(kind, api, context);
     writeRoutes(kind, api);
   }
 }
 
-function readRoutes(kind: ResourceKind, api: Api): void {
+function readRoutes(kind: ResourceKind, api: Api, context: RouteContext): void {
   const { singular, plural, viewSchema } = kind;
   const tags = [plural];
 
@@ -27,11 +37,18 @@ function readRoutes(kind: ResourceKind, api: Api): void {
         operationId: `list${kind.kind}s`,
         summary: `Lists all ${plural}`,
         tags,
-        response: { 200: list(viewSchema) },
+        description: PAGES_DESCRIPTION,
+        querystring: listQuerySchema,
+        response: { 200: page(viewSchema) },
       },
       config: { permission: kind.permissions.read },
     },
-    ({ backend }) => ({ items: [...backend.resources(kind)] }),
+    ({ backend, query }, reply) => {
+      const isWanted = (name: string) =>
+        query.namespace === undefined || scopeOfResource(kind, name)?.namespace === query.namespace;
+      const chosen = pageOf(narrow(backend.listings.resources(kind), isWanted), query);
+      return sendList(context, reply, viewsOf(chosen), { next: chosen.next });
+    },
   );
 
   api.get(

@@ -2,6 +2,7 @@
 
 import { KINDS } from '../../core/kinds/registry.ts';
 import type { EventView, ViewChange } from '../../core/model/views.ts';
+import { viewsOf } from '../access/listings.ts';
 import type { UserBackend } from '../access/user-backend.ts';
 import type { Api, RouteContext } from '../context.ts';
 import { EventStream, type OutgoingEvent } from '../event-stream.ts';
@@ -82,14 +83,15 @@ function follow(
   signal.addEventListener('abort', unsubscribe, { once: true });
 }
 
-/** Reads all lists at once, before anything changes. Creates the messages as they are sent. */
+/** Reads the names at once, and builds each view when it is sent. Later changes follow. */
 function presentState(backend: UserBackend, kinds: ReadonlySet<string>): Iterable<OutgoingEvent> {
+  const { listings } = backend;
   const resources = KINDS.filter(({ singular }) => kinds.has(singular)).map((kind) => ({
     kind: kind.singular,
-    views: backend.resources(kind),
+    views: viewsOf(listings.resources(kind)),
   }));
-  const instances = kinds.has('instance') ? backend.instances() : [];
-  const children = kinds.has('child') ? backend.children() : [];
+  const instances = kinds.has('instance') ? viewsOf(listings.instances()) : [];
+  const children = kinds.has('child') ? viewsOf(listings.children()) : [];
   const events = kinds.has('event') ? backend.events(0) : [];
   return (function* () {
     for (const { kind, views } of resources)

@@ -144,6 +144,16 @@ export class MemoryBackend implements Backend {
 
   services = () => [...this.#services.values()];
   service = (name: string) => this.#services.get(name) ?? null;
+  names: Backend['names'] = (list) => {
+    if (list.of === 'services') return [...this.#services.keys()];
+    if (list.of === 'children')
+      return this.children().flatMap(({ kind, name }) =>
+        (list.kind ?? kind) === kind ? name : [],
+      );
+    return this.instances().flatMap(({ id, service }) =>
+      (list.service ?? service) === service ? id : [],
+    );
+  };
   instances = () => [...this.#instances.values()];
   instance = (id: string) => this.#instances.get(id) ?? null;
   children = () => [...this.#children.values()];

@@ -17,6 +17,7 @@ import {
   nodeListSchema,
   outcomeSchema,
   type PoolAnswer,
+  page,
   poolAnswerSchema,
   serviceListSchema,
   tokenListSchema,
@@ -61,6 +62,7 @@ import {
 import { accept } from './accept.ts';
 import { BlobClient } from './blob-client.ts';
 import { ObjectClient } from './object-client.ts';
+import { joinNodePages, type ListPage, readPages } from './pages.ts';
 import { RunClient } from './run-client.ts';
 import { readServerSentEvents } from './sse.ts';
 import type { ApiTransport, StreamOptions } from './transport.ts';
@@ -105,7 +107,7 @@ export class ApiClient {
   }
 
   async resources(kind: ResourceKind): Promise<readonly ResourceView[]> {
-    return (await this.#get(list(kind.viewSchema), `/v1/${kind.plural}`)).items;
+    return this.#list(page(kind.viewSchema), `/v1/${kind.plural}`);
   }
 
   resource(kind: ResourceKind, name: string): Promise<ResourceView> {
@@ -117,7 +119,7 @@ export class ApiClient {
   }
 
   async services(): Promise<readonly ServiceView[]> {
-    return (await this.#get(serviceListSchema, '/v1/services')).items;
+    return this.#list(serviceListSchema, '/v1/services');
   }
 
   service(name: string): Promise<ServiceView> {
@@ -175,7 +177,7 @@ export class ApiClient {
 
   async instances(service?: string): Promise<readonly InstanceView[]> {
     const query = service === undefined ? '' : `?service=${encodeURIComponent(service)}`;
-    return (await this.#get(instanceListSchema, `/v1/instances${query}`)).items;
+    return this.#list(instanceListSchema, `/v1/instances${query}`);
   }
 
   instance(id: string): Promise<InstanceView> {
@@ -208,8 +210,9 @@ export class ApiClient {
   }
 
   /** All nodes, those below clusters included as far as the clusters answer. */
-  nodes(): Promise<NodeList> {
-    return this.#get(nodeListSchema, '/v1/nodes?recursive=true');
+  async nodes(): Promise<NodeList> {
+    const get = (path: string) => this.#get(nodeListSchema, path);
+    return joinNodePages(await readPages('/v1/nodes?recursive=true', get));
   }
 
   /** The free nodes that match. */
@@ -225,7 +228,7 @@ export class ApiClient {
   }
 
   async clusters(): Promise<readonly ChildView[]> {
-    return (await this.#get(clusterListSchema, '/v1/clusters')).items;
+    return this.#list(clusterListSchema, '/v1/clusters');
   }
 
   child(kind: ChildKind, name: string): Promise<ChildView> {
@@ -347,6 +350,14 @@ export class ApiClient {
       if (event === 'synced') yield { kind: 'synced' };
       else if (event === 'put' || event === 'delete') yield readChange(data);
     }
+  }
+
+  async #list<Item>(
+    schema: z.core.$ZodType<{ items: Item[] } & ListPage>,
+    path: string,
+  ): Promise<Item[]> {
+    const pages = await readPages(path, (paged) => this.#get(schema, paged));
+    return pages.flatMap(({ items }) => items);
   }
 
   async #get<S extends z.core.$ZodType>(schema: S, path: string): Promise<z.output<S>> {

@@ -1,5 +1,5 @@
 /**
- * A queue for work that unauthenticated clients cause. It runs one task at a time, and lets the
+ * A queue for work that clients cause. It runs one task at a time, and lets the
  * event loop handle other events between two tasks. It takes the oldest task of each owner in turn,
  * so an owner with many tasks delays only itself.
  */

@@ -1,9 +1,13 @@
-/** The limits of steps, of policy modules and of rebalancing. They are a part of limits.ts. */
+/** The limits of steps and lists, of policy modules and of rebalancing. They are a part of limits.ts. */
 export const placementLimits = {
   /** Children or instances that one step looks at. Protects heartbeats, which wait for it. */
   recordsPerStep: 1_000,
   /** Characters of a snapshot that one step writes. Protects heartbeats, which wait for it. */
   snapshotPartLength: 128 * 1024,
+  /** Items in one page of a list. Protects heartbeats, which wait while it is chosen. */
+  pageItems: 1_000,
+  /** Time in which lists are written without a pause. Protects heartbeats, which wait for it. */
+  listPartMs: 2,
   /** The file of a policy module. Protects the memory of the orchestrator. */
   policyModuleBytes: 1024 * 1024,
   /** Time for Node to start the process of a policy module. Protects waiting placements. */

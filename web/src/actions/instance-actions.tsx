@@ -1,8 +1,7 @@
 /** The buttons of an instance. */
 import { useId, useState } from 'preact/hooks';
-import type { NodeList } from '../../../src/api/schemas.ts';
 import type { InstanceView } from '../../../src/core/model/views.ts';
-import { useAnswer } from '../api/use-answer.ts';
+import { useAllNodes } from '../api/use-answer.ts';
 import { children, services } from '../state/live.ts';
 import { ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';
 import { migrate } from './actions.ts';
@@ -41,7 +40,7 @@ function MigrateDialog({ instance, onClose }: Closable & { readonly instance: In
     ({ name, spec }) => name === instance.service && spec.runtime === 'vm',
   );
   const listId = useId();
-  const nodes = useAnswer<NodeList>('/v1/nodes?recursive=true', TARGETS_MS).value?.items ?? [];
+  const nodes = useAllNodes(TARGETS_MS).value?.items ?? [];
   const clusters = children.value.filter(({ kind }) => kind === 'cluster');
   const name = text.trim();
   const kind = clusters.some((cluster) => cluster.name === name) ? 'cluster' : 'node';

@@ -1,5 +1,7 @@
 /** Reads what `/v1/watch` does not send. */
 import { useEffect, useState } from 'preact/hooks';
+import type { NodeList } from '../../../src/api/schemas.ts';
+import { joinNodePages, readPages } from '../../../src/cli/api/pages.ts';
 import { clusterPath } from '../state/router.ts';
 import { request } from './client.ts';
 import { type RequestError, toRequestError } from './error.ts';
@@ -11,6 +13,8 @@ export interface PolledAnswer<T> {
   readonly error: RequestError | null;
 }
 
+type Getter<T> = (path: string, options: { readonly signal: AbortSignal }) => Promise<T>;
+
 const EVERY_MS = 3_000;
 /** A large answer is read less often: the pause is at least this many times its duration. */
 const PAUSE_FACTOR = 10;
@@ -18,14 +22,25 @@ const PAUSE_MAX_MS = 30_000;
 const TIMEOUT_MS = 60_000;
 
 /** Reads `path` again and again while the component is shown. `path` null: reads nothing. */
-export function useAnswer<T>(path: string | null, everyMs = EVERY_MS): PolledAnswer<T> {
+export function useAnswer<T>(
+  path: string | null,
+  everyMs = EVERY_MS,
+  get: Getter<T> = request,
+): PolledAnswer<T> {
   const key = `${clusterPath.value.join('/')} ${path}`;
   const [answer, setAnswer] = useState<PolledAnswer<T> & { readonly key: string }>();
   useEffect(() => {
     if (path === null) return;
-    return poll<T>(path, everyMs, (next) => setAnswer({ ...next, key }));
+    return poll<T>(path, everyMs, (next) => setAnswer({ ...next, key }), get);
   }, [key, everyMs]);
   return answer?.key === key ? answer : { value: null, error: null };
+}
+
+/** The nodes of this orchestrator and of the clusters below it, page by page. */
+export function useAllNodes(everyMs: number): PolledAnswer<NodeList> {
+  return useAnswer('/v1/nodes?recursive=true', everyMs, async (path, options) =>
+    joinNodePages(await readPages(path, (paged) => request<NodeList>(paged, options))),
+  );
 }
 
 /** Returns the function that stops it. A hidden tab reads only once. */
@@ -33,6 +48,7 @@ export function poll<T>(
   path: string,
   everyMs: number,
   listener: (answer: PolledAnswer<T>) => void,
+  get: Getter<T> = request,
 ): () => void {
   const stopped = new AbortController();
   let value: T | null = null;
@@ -42,7 +58,7 @@ export function poll<T>(
     let error: RequestError | null = null;
     try {
       const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(TIMEOUT_MS)]);
-      value = await request<T>(path, { signal });
+      value = await get(path, { signal });
     } catch (cause) {
       error = toRequestError(cause);
     }

@@ -1,7 +1,7 @@
 /** The nodes of this orchestrator and of all clusters below it. */
 import { useMemo } from 'preact/hooks';
 import type { NodeList } from '../../../../src/api/schemas.ts';
-import { useAnswer } from '../../api/use-answer.ts';
+import { useAllNodes } from '../../api/use-answer.ts';
 import { children, compareNames } from '../../state/live.ts';
 
 /** The watch sends neither the nodes of clusters, nor the use of any node. */
@@ -10,10 +10,7 @@ const EVERY_MS = { withClusters: 3_000, forUse: 15_000 };
 export function useNodes(): NodeList {
   const own = children.value;
   const hasClusters = own.some(({ kind }) => kind === 'cluster');
-  const { value } = useAnswer<NodeList>(
-    '/v1/nodes?recursive=true',
-    hasClusters ? EVERY_MS.withClusters : EVERY_MS.forUse,
-  );
+  const { value } = useAllNodes(hasClusters ? EVERY_MS.withClusters : EVERY_MS.forUse);
   return useMemo(() => {
     const polled = value?.items ?? [];
     const uses = new Map(polled.map(({ name, use }) => [name, use]));

@@ -1,0 +1,115 @@
+/**
+ * Long lists: their pages, and how they are sent without keeping heartbeats waiting (ADR 0045).
+ *
+ * Invariants:
+ *  PG1. The cursor is a name. So the pages together contain each item once that exists all the
+ *       time, whatever is created or deleted between them.
+ *  PG2. Filters and rights apply before the limit. A cursor is a name that the user may read.
+ *  PG3. All lists together write one part in each turn of the event loop. Users take turns.
+ */
+import { Readable } from 'node:stream';
+import type { FastifyReply } from 'fastify';
+import * as z from 'zod/mini';
+import { limits } from '../core/base/limits.ts';
+import type { Listing } from './access/listings.ts';
+import type { RouteContext } from './context.ts';
+import { integerText } from './schemas.ts';
+
+export const pageFields = {
+  limit: z.optional(integerText(limits.pageItems, 1)),
+  after: z.optional(z.string().check(z.maxLength(limits.nodePathLength))),
+};
+
+export const PAGES_DESCRIPTION =
+  'With `limit`, the answer has that many items at most, and `next` if there are more. Pass `next` as `after` to get them.';
+
+export interface PageQuery {
+  readonly limit?: number | undefined;
+  readonly after?: string | undefined;
+}
+
+export interface Page<View> extends Listing<View> {
+  readonly next: string | undefined;
+}
+
+/**
+ * The items with the next names in alphabetical order. Within the page they keep the order of the
+ * list. `sizeOf`: how many items a name stands for. A page has one name at least.
+ */
+export function pageOf<View>(
+  listing: Listing<View>,
+  { after = '', limit }: PageQuery,
+  sizeOf: (name: string) => number = () => 1,
+): Page<View> {
+  if (limit === undefined)
+    return { ...listing, names: listing.names.filter((name) => name > after), next: undefined };
+  const first = firstNames(listing, after, limit + 1);
+  const chosen = new Set<string>();
+  let size = 0;
+  for (const name of first) {
+    size += Math.max(1, sizeOf(name));
+    if (size > limit && chosen.size > 0) break;
+    chosen.add(name);
+  }
+  const next = chosen.size < first.length ? first[chosen.size - 1] : undefined;
+  return { ...listing, names: listing.names.filter((name) => chosen.has(name)), next };
+}
+
+/** Sorted. It sorts few names, because most come after the last one that it has already. */
+function firstNames({ includes, names }: Listing<unknown>, after: string, count: number): string[] {
+  let first: string[] = [];
+  let last: string | undefined;
+  for (const name of names) {
+    if (name <= after || (last !== undefined && name > last) || !includes(name)) continue;
+    if (first.push(name) < 2 * count) continue;
+    first = first.sort().slice(0, count);
+    last = first.at(-1);
+  }
+  return first.sort().slice(0, count);
+}
+
+/** Answers with `{ items, ...rest }`. */
+export async function sendList(
+  { clock, defect, listTurns }: RouteContext,
+  reply: FastifyReply,
+  items: Iterable<unknown>,
+  rest: object,
+): Promise<void> {
+  const texts = textsOf(items, rest);
+  const writePart = (): void => {
+    const endMs = clock.elapsedMs() + limits.listPartMs;
+    let part = '';
+    for (let next = texts.next(); !next.done; next = texts.next()) {
+      part += next.value;
+      if (clock.elapsedMs() >= endMs) {
+        stream.push(part);
+        return;
+      }
+    }
+    stream.push(part);
+    stream.push(null);
+  };
+  const stream = new Readable({
+    read: () =>
+      listTurns.add(reply.request.principal.name, () => {
+        try {
+          if (!stream.destroyed) writePart();
+        } catch (error) {
+          defect(error, `GET ${reply.request.routeOptions.url}`);
+          reply.raw.destroy();
+        }
+      }),
+  });
+  await reply.type('application/json; charset=utf-8').send(stream);
+}
+
+function* textsOf(items: Iterable<unknown>, rest: object): Generator<string, void> {
+  yield '{"items":[';
+  let comma = '';
+  for (const item of items) {
+    yield `${comma}${JSON.stringify(item)}`;
+    comma = ',';
+  }
+  const fields = JSON.stringify(rest).slice(1);
+  yield fields === '}' ? ']}' : `],${fields}`;
+}

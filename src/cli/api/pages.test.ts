@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest';
+import { startApi } from '../../api/testing/api-rig.ts';
+import { ADMIN } from '../../api/testing/memory-backend.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { readPages } from './pages.ts';
+
+it('reads all pages of a long list', async () => {
+  const rig = await startApi();
+  for (let at = 0; at < 1_001; at += 1) rig.backend.putInstance(`web-${at}`, 'web');
+  const headers = { authorization: `Bearer ${ADMIN}` };
+  const get = async (url: string) =>
+    (await rig.api.inject({ url, headers })).json<{ items: unknown[]; next?: string }>();
+  const pages = await readPages('/v1/instances?service=web', get);
+  expect(pages.map(({ items }) => items.length)).toEqual([500, 500, 1]);
+  await rig.close();
+});
+
+it('asks for the whole list if the limit is refused, and ends at a cursor that stays', async () => {
+  const paths: string[] = [];
+  await readPages('/v1/nodes', async (path) => {
+    if (paths.push(path) === 1) throw new CodedError('invalid_request');
+    return { next: 'n1' };
+  });
+  expect(paths).toEqual(['/v1/nodes?limit=500', '/v1/nodes', '/v1/nodes?limit=500&after=n1']);
+});

@@ -1,0 +1,38 @@
+/** Reads a long list page by page. The dashboard uses it too. */
+
+const PAGE_ITEMS = 500;
+
+export interface ListPage {
+  readonly next?: string | undefined;
+}
+
+/** `get` requests a path, and rejects with an error that has the code of the API. */
+export async function readPages<Page extends ListPage>(
+  path: string,
+  get: (path: string) => Promise<Page>,
+): Promise<readonly Page[]> {
+  const first = `${path}${path.includes('?') ? '&' : '?'}limit=${PAGE_ITEMS}`;
+  let page = await get(first).catch((error: unknown) => {
+    // An earlier release refuses the parameter, and sends the whole list.
+    if (error instanceof Error && 'code' in error && error.code === 'invalid_request')
+      return get(path);
+    throw error;
+  });
+  const pages = [page];
+  // A cursor that does not advance would never end.
+  for (let after = ''; page.next !== undefined && page.next > after; pages.push(page)) {
+    after = page.next;
+    page = await get(`${first}&after=${encodeURIComponent(after)}`);
+  }
+  return pages;
+}
+
+/** The items and the unanswered clusters of all pages. */
+export function joinNodePages<Node, Unanswered>(
+  pages: readonly { readonly items: Node[]; readonly unanswered: Unanswered[] }[],
+): { items: Node[]; unanswered: Unanswered[] } {
+  return {
+    items: pages.flatMap(({ items }) => items),
+    unanswered: pages.flatMap(({ unanswered }) => unanswered),
+  };
+}

@@ -1,0 +1,21 @@
+/** The names in the lists that can be long. A reader builds their views one by one. */
+import type { ChildKind } from '../model/membership.ts';
+import type { OrchestratorState } from './state.ts';
+
+export type LongList =
+  | { readonly of: 'services' }
+  | { readonly of: 'instances'; readonly service?: string | undefined }
+  | { readonly of: 'children'; readonly kind?: ChildKind | undefined };
+
+/** The oldest first. */
+export function listedNames(state: OrchestratorState, list: LongList): readonly string[] {
+  if (list.of === 'services') return [...state.services.keys()];
+  if (list.of === 'instances')
+    return list.service === undefined
+      ? [...state.instances.keys()]
+      : state.instancesOf(list.service).map(({ id }) => id);
+  const names: string[] = [];
+  for (const { record } of state.children.values())
+    if ((list.kind ?? record.kind) === record.kind) names.push(record.name);
+  return names;
+}
