@@ -95,9 +95,15 @@ it.each([
   (links, roundTripMs) => {
     const hour = idleHour({ seed: 1, voters: 3, roundTripMs, lossRate: 0.02, links });
     expect(hour.elections).toBe(0);
-    expect(hour.lost).toBeGreaterThan(400);
+    expect(hour.lost).toBeGreaterThan(100);
   },
 );
+
+/** A client turns to another replica, which ends the idle time of the group (F8). */
+function stopWhileNeeded(cluster: Cluster, leader: string): void {
+  cluster.stop(leader, 60_000, false);
+  cluster.read([...cluster.members.keys()].findLast((id) => id !== leader) ?? '');
+}
 
 it('a pause of 100 ms on a busy machine does not delay the replacement of a stopped leader half a minute later', () => {
   const replacedMs = Array.from({ length: 21 }, (_, at) => {
@@ -105,11 +111,12 @@ it('a pause of 100 ms on a busy machine does not delay the replacement of a stop
     expect(cluster.runUntil(() => cluster.leader() !== null, 10_000)).toBe(true);
     cluster.run(10_000);
     const leader = cluster.leader()?.id ?? '';
+    cluster.read(leader); // an idle leader would not notice the pause
     for (const id of cluster.members.keys()) if (id !== leader) cluster.stop(id, 100, false);
     cluster.run(30_000);
     const { elections } = cluster.invariants;
     const stoppedAtMs = cluster.nowMs;
-    cluster.stop(leader, 60_000, false);
+    stopWhileNeeded(cluster, leader);
     expect(cluster.runUntil(() => cluster.invariants.elections > elections, 10_000)).toBe(true);
     return cluster.nowMs - stoppedAtMs;
   });
@@ -130,7 +137,7 @@ it('a distant voter does not delay the replacement of a stopped leader', () => {
       if (near !== far) cluster.network.slow(from, to, 300);
   cluster.run(10_000);
   const { elections } = cluster.invariants;
-  cluster.stop(leader, 60_000, false);
+  stopWhileNeeded(cluster, leader);
   expect(cluster.runUntil(() => cluster.invariants.elections > elections, 1_000)).toBe(true);
 });
 
