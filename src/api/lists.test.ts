@@ -73,7 +73,7 @@ it('lets other events in while ten clients list and watch everything (PG3)', asy
   for (let at = 0; at < count; at += 1) rig.backend.putInstance(`web-${at}`, 'web');
   const watch = async () => {
     let text = '';
-    for await (const chunk of await response(begin(rig, '/v1/watch').end())) {
+    for await (const chunk of await response(begin(rig, '/v1/watch?kind=instance').end())) {
       text += chunk;
       if (text.includes('event: synced')) break;
     }

@@ -145,7 +145,7 @@ export class MemoryBackend implements Backend {
   services = () => [...this.#services.values()];
   service = (name: string) => this.#services.get(name) ?? null;
   names: Backend['names'] = (list) => {
-    if (list.of === 'services') return [...this.#services.keys()];
+    if (list.of === 'services') return this.services().map(({ name }) => name);
     if (list.of === 'children')
       return this.children().flatMap(({ kind, name }) =>
         (list.kind ?? kind) === kind ? name : [],

@@ -11,6 +11,9 @@ import type { Reads } from './reads.ts';
 import type { ReplicaState } from './replica-state.ts';
 import type { SnapshotSender } from './snapshot-sender.ts';
 
+/** After a larger change of the election timeout, one usual heartbeat tells idle followers. */
+const TIMEOUT_CHANGE_MAX = 0.1;
+
 const NO_DATA = new Uint8Array(0);
 
 type AppendContent = Pick<
@@ -24,6 +27,8 @@ export class LogReplication {
   readonly #snapshotSender: SnapshotSender;
   #heartbeatAtMs = 0;
   #quorumAtMs = 0;
+  /** The election timeout when the group became idle. Its followers keep it. */
+  #busyTimeoutMs = 0;
   /** On demand: the latest time at which a new leader appends its first entry. Null once it has. */
   #termStartAtMs: number | null = null;
 
@@ -277,8 +282,11 @@ export class LogReplication {
     const { progress: followers, nowMs, electionTimeout, idleness } = this.#replica;
     if (nowMs < this.#heartbeatAtMs) return;
     this.#adaptElectionTimeout();
-    if (this.#mayIdle) idleness.begin(nowMs);
-    else this.endIdleness();
+    if (!idleness.isIdle) this.#busyTimeoutMs = electionTimeout.ms;
+    const change = Math.abs(electionTimeout.ms / this.#busyTimeoutMs - 1);
+    if (!this.#mayIdle) this.endIdleness();
+    else if (change <= TIMEOUT_CHANGE_MAX) idleness.begin(nowMs);
+    else idleness.end(nowMs);
     this.#heartbeatAtMs = nowMs + electionTimeout.heartbeatMs;
     this.#quorumAtMs = Math.min(this.#quorumAtMs, nowMs + electionTimeout.ms);
     // The first idle heartbeats come at the usual pace, because one of them may be lost.

@@ -56,7 +56,7 @@ export class ReplicaState {
    * still be missing.
    */
   ownTermIndex = 0;
-  /** When this leader last had something to decide. */
+  /** When this leader last had something to decide. Standing: when any replica needed it last. */
   activeAtMs = 0;
 
   constructor(init: RaftInit, { snapshot, entries, hard }: RestoredReplica) {
