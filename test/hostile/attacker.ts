@@ -18,11 +18,14 @@ export interface AttackInit {
     | undefined;
   readonly victim?: string;
   readonly token?: string;
+  /** For an attack that ends after so many requests. */
+  readonly requests?: number;
 }
 
 /** What an attack works with: it goes on until `isOver`. */
 export interface AttackRun extends AttackInit {
   isOver(): boolean;
+  end(): void;
   /** Adds one to a count of the result. */
   count(what: string): void;
 }
@@ -34,6 +37,9 @@ const counts: Record<string, number> = {};
 const run: AttackRun = {
   ...init,
   isOver: () => Date.now() >= endMs,
+  end: () => {
+    endMs = 0;
+  },
   count: (what) => {
     endMs = Math.min(endMs, Date.now() + init.seconds * 1000);
     counts[what] = (counts[what] ?? 0) + 1;

@@ -1,9 +1,11 @@
-/** Attacks that need neither a certificate nor a token, only access to the port. */
+/** Attacks that need no certificate, only access to the port. */
+
 import { once } from 'node:events';
 import { request } from 'node:https';
 import { connect as connectPlain, createServer, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect, type TLSSocket } from 'node:tls';
+import { limits } from '../../src/core/base/limits.ts';
 import { flipped, integerBetween, Prng } from '../../src/core/base/prng.ts';
 import type { AttackRun } from './attacker.ts';
 
@@ -15,6 +17,7 @@ const ADDRESSES = 9;
 const PATIENCE_MS = 1_000;
 
 const attacks = {
+  'refused requests': refusedRequests,
   'join bodies': joinBodies,
   'idle connections': idleConnections,
   'slow requests': slowRequests,
@@ -142,6 +145,38 @@ function pipelining(run: AttackRun): AttackAttempt {
       if (!socket.write(many)) await Promise.race([once(socket, 'drain'), end, delay(PATIENCE_MS)]);
     }
     socket.destroy();
+  };
+}
+
+/** With a wrong token, without permission, and above the rate limit. Counts answers by status. */
+function refusedRequests(run: AttackRun): AttackAttempt {
+  const { token = '' } = run;
+  const wrongToken = token.slice(0, -8) + (token.endsWith('a'.repeat(8)) ? 'b' : 'a').repeat(8);
+  const heads = [
+    ['DELETE /v1/services/web', wrongToken],
+    ['POST /v1/nodes/a/cordon', token],
+    ['GET /v1/services', token],
+  ].map(([line, text]) => `${line} HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer ${text}\r\n\r\n`);
+  const atOnce = limits.pipelinedRequests / 2;
+  let left = run.requests ?? 0;
+  return async (index) => {
+    const socket = await dial(run, index);
+    const send = () => socket.write(String(heads[index % heads.length]).repeat(atOnce));
+    let open = atOnce;
+    socket.on('data', (data: Buffer) => {
+      for (const [, status = ''] of data.toString().matchAll(/HTTP\/1\.1 (\d{3})/g)) {
+        run.count(status);
+        open -= 1;
+        left -= 1;
+      }
+      if (open > 0) return;
+      open = atOnce;
+      if (left > 0) send();
+      else socket.destroy();
+    });
+    send();
+    await closed(socket);
+    if (left <= 0) run.end();
   };
 }
 

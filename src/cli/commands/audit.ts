@@ -18,6 +18,8 @@ interface AuditFlags {
   readonly since?: number;
   readonly user?: string;
   readonly action?: string;
+  /** Only from `-n`. The namespace of the context does not hide records. */
+  readonly namespace?: string;
 }
 
 export function register(program: Command, shell: Shell): void {
@@ -31,7 +33,7 @@ export function register(program: Command, shell: Shell): void {
   const writeJson = (value: unknown) => shell.stdout.write(`${JSON.stringify(value, null, 2)}\n`);
 
   const listing = addOutputOption(group.command('list'), ['text', 'json'])
-    .description('Lists the newest records, oldest first.')
+    .description('Lists the newest records, oldest first. With -n, only those of a namespace.')
     .argument('[subject]', 'only records about this, for example service/web, or service')
     .option('--user <name>', 'only records of this user, or of the token with this id')
     .option('--action <action>', 'only this action, for example delete or exec')
@@ -43,7 +45,7 @@ export function register(program: Command, shell: Shell): void {
     'tendril audit list service/web',
     'tendril audit list --user alice --since 24h',
   ).action(async (subject: string | undefined, flags: AuditFlags, command: Command) => {
-    const answer = await get(command, `/v1/audit?${queryOf(subject, flags)}`);
+    const answer = await get(command, `/v1/audit?${queryOf(subject, command.optsWithGlobals())}`);
     const { items } = accept(list(auditRecordSchema), answer);
     if (flags.output === 'json') writeJson({ items });
     else if (items.length === 0) shell.stderr.write('There are no such records.\n');
@@ -64,10 +66,11 @@ export function register(program: Command, shell: Shell): void {
 }
 
 function queryOf(subject: string | undefined, flags: AuditFlags): URLSearchParams {
-  const { action, after, since: withinMs, user } = flags;
+  const { action, after, namespace, since: withinMs, user } = flags;
   const limit = Math.min(flags.limit, limits.auditPage);
   const query = new URLSearchParams();
-  for (const [name, value] of Object.entries({ action, after, limit, subject, user, withinMs }))
+  const filter = { action, after, limit, namespace, subject, user, withinMs };
+  for (const [name, value] of Object.entries(filter))
     if (value !== undefined) query.set(name, String(value));
   return query;
 }

@@ -20,7 +20,7 @@ import {
   HashChain,
   type SealedRecord,
 } from '../orchestrator/hash-chain.ts';
-import { namespaceOfSubject } from './subjects.ts';
+import { namespaceOfSubject, relativeSubject } from './subjects.ts';
 
 export type AuditContent = Omit<AuditRecord, 'number' | 'before' | 'hash'>;
 
@@ -168,12 +168,13 @@ function matches(record: AuditRecord, filter: AuditFilter): boolean {
   const isOneOf = (wanted: string | undefined, ...values: readonly unknown[]) =>
     wanted === undefined || values.includes(wanted);
   const { name, token } = record.sender;
+  const relative = namespace && relativeSubject(record.subject);
   return (
     record.number > after &&
     record.atMs >= sinceMs &&
     isOneOf(user, name, name.split(' ', 1)[0], token) &&
     isOneOf(action, record.action) &&
-    isOneOf(subject, record.subject, record.subject.split('/', 1)[0]) &&
+    isOneOf(subject, record.subject, relative, record.subject.split('/', 1)[0]) &&
     isOneOf(namespace, namespaceOfSubject(record.subject))
   );
 }

@@ -1,5 +1,7 @@
 /** What the audit trail says about each type of request. */
+
 import { scopeOfEvent, scopeOfObject } from '../access/scopes.ts';
+import { shortId, shortKey, shortName } from '../base/namespaces.ts';
 import type { SealedSecretSpec } from '../kinds/secret/schema.ts';
 import type { ClientRequest } from '../model/requests.ts';
 import { writeSpec } from '../model/stored-spec.ts';
@@ -105,6 +107,19 @@ export function namespaceOfSubject(subject: string): string | undefined {
   const key = /^object\/(.*)/s.exec(subject)?.[1];
   return (key === undefined ? scopeOfEvent({ subject }) : scopeOfObject(key))?.namespace;
 }
+
+/** As users in its namespace write it. */
+export function relativeSubject(subject: string): string {
+  const [kind = '', ...rest] = subject.split('/');
+  const shorten = SHORT_NAMES.get(kind) ?? shortName;
+  return `${kind}/${shorten(rest.join('/'))}`;
+}
+
+const SHORT_NAMES = new Map([
+  ['object', shortKey],
+  ['instance', shortId],
+  ['run', shortId],
+]);
 
 function ofService({ name }: { readonly name: string }): AuditedAction {
   const read = ({ services }: OrchestratorState) => {
