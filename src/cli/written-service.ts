@@ -2,6 +2,7 @@
  * Writes a service as a manifest, so that reading the manifest gives the same service. Numbers get
  * units if that loses nothing, and empty defaults are omitted.
  */
+
 import { formatDuration, parseDurationMs } from '../core/base/duration.ts';
 import {
   DEFAULT_NAMESPACE,
@@ -10,6 +11,7 @@ import {
   shortName,
 } from '../core/base/namespaces.ts';
 import { formatBytes, formatCores, parseBytes, parseCores } from '../core/base/quantity.ts';
+import type { NamespaceSpec } from '../core/kinds/namespace/schema.ts';
 import { REFERENCE_FIELDS } from '../core/kinds/references.ts';
 import { API_VERSION, type ServiceSpec } from '../core/model/service.ts';
 import type { TopologySpec } from '../core/model/topology.ts';
@@ -42,7 +44,19 @@ function writtenName(kind: string, name: string): { name: string; namespace?: st
 /** The API has checked the spec with the schema of this kind. */
 export function writtenSpecOf(kind: string, spec: unknown): unknown {
   if (kind === 'Service') return writtenSpec(spec as ServiceSpec);
+  if (kind === 'Namespace') return writtenNamespace(spec as NamespaceSpec);
   return kind === 'Topology' ? writtenTopology(spec as TopologySpec) : spec;
+}
+
+function writtenNamespace(spec: NamespaceSpec): object {
+  if (!spec.quota) return spec;
+  const { cpu, disk, memory } = spec.quota;
+  const amounts = {
+    ...(cpu !== undefined && { cpu: cores(cpu) }),
+    ...(memory !== undefined && { memory: bytes(memory) }),
+    ...(disk !== undefined && { disk: bytes(disk) }),
+  };
+  return { ...spec, quota: { ...spec.quota, ...amounts } };
 }
 
 function writtenTopology({ regions, ...spec }: TopologySpec): object {

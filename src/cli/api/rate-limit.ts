@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Exit } from '../exit-codes.ts';
 import { RateLimited } from './failures.ts';
 
-/** Other clients of the namespace may get the tokens first. The command gives up after this time. */
+/** Other clients of the namespace may get the tokens first. So the wait has a limit. */
 const WAIT_MAX_MS = 60_000;
 
 interface Patience {

@@ -8,13 +8,13 @@ import {
 } from '../../core/kinds/namespace/schema.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { formatQuotaAmount, QUOTA_RESOURCES } from '../../core/model/quota.ts';
+import { API_VERSION } from '../../core/model/service.ts';
 import { validate } from '../../core/model/validation.ts';
 import { withClient } from '../connect.ts';
 import { refuse } from '../manifest/apply-all.ts';
 import { addExamples } from '../options.ts';
 import { formatTable } from '../output/table.ts';
 import { printable, type Shell } from '../shell.ts';
-import { writtenResource } from '../written-service.ts';
 
 const NAMES: readonly string[] = [...QUOTA_RESOURCES, 'rate', 'burst'];
 
@@ -38,10 +38,12 @@ export function register(program: Command, shell: Shell): void {
       const read = () => client.resource(namespaceKind, name) as Promise<NamespaceView>;
       if (amounts.size > 0) {
         const { labels, spec } = await read();
-        const changed = writtenResource('Namespace', name, {
-          labels,
+        const changed = {
+          apiVersion: API_VERSION,
+          kind: 'Namespace',
+          metadata: { name, labels },
           spec: withAmounts(spec, amounts),
-        });
+        };
         const resource = validate(namespaceSchema, changed);
         if (!resource.ok) {
           const details = resource.error.map(({ message, path }) => ({

@@ -41,7 +41,7 @@ export class ObjectTable {
     return this.#bytes.get(namespace) ?? 0;
   }
 
-  /** How many more bytes the namespace would have with these values. Of two with one key, the larger counts. */
+  /** How many bytes these values would add. Of two values for one key, the larger counts. */
   growthIn(namespace: string, values: readonly ObjectValue[]): number {
     const sizes = new Map<string, number>();
     for (const { bytes, key } of values)

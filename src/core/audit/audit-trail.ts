@@ -1,6 +1,6 @@
 /**
- * The audit trail, as a part of the replicated state (ADR 0043). Each user has a chain of hashes, so
- * the oldest records of one user can be dropped without a gap in those of the others.
+ * The audit trail, as a part of the replicated state (ADR 0043). Each user has a chain of hashes.
+ * So the oldest records of one user can be dropped without a gap in those of the others.
  *
  * Invariants, besides D1 to D4 of decision-chain.ts for each chain:
  *  AU1. Every replica, and every replay of the log, has the same records.

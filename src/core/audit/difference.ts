@@ -8,7 +8,7 @@ import { type AuditRecord, type FieldChange, HIDDEN_VALUE } from '../model/audit
 
 /** The values in these fields are hidden, at any depth. */
 const HIDDEN_FIELD =
-  /^(?:env|parameters|data|text|script|args|command|commandLine|entrypoint|headers|webhook)$|hash|digest/i;
+  /^(?:env|parameters|data|text|script|args|command|commandLine|entrypoint|webhook)$|hash|digest/i;
 /** These are one value, although they have parts. */
 const WHOLE_FIELD = /^(?:args|command|entrypoint|webhook)$/;
 

@@ -1,8 +1,8 @@
 /**
- * A chain of records, for decisions and for the audit trail. The hash of a record covers its content
- * and the hash of the record before (Haber and Stornetta, How to time-stamp a digital document,
- * section 5.1). To change one record, all later ones would have to be changed too, and others know
- * the newest one. decision-chain.ts has the invariants.
+ * A chain of records, for decisions and for the audit trail. The hash of a record covers its
+ * content and the hash of the record before (Haber and Stornetta, How to time-stamp a digital
+ * document, section 5.1). To change one record, all later ones would have to be changed too, and
+ * others know the newest one. decision-chain.ts has the invariants.
  */
 import { must } from '../base/assert.ts';
 import type { ChainLink, ChainVerdict } from '../model/decisions.ts';
