@@ -166,21 +166,25 @@ test('a replica forwards the true address, and the records survive a crash', asy
   await group.addReplica('second', 'root', 'learner');
   for (const orchestrator of ['root', 'second']) {
     const { caPem, server, token } = await group.target(orchestrator);
-    const headers = { 'tendril-client': '192.0.2.1' };
-    const init = { method: 'POST', body: '{"role":"worker"}', caPem: caPem ?? '', token, headers };
+    const init = { caPem: caPem ?? '', token, headers: { 'tendril-client': '192.0.2.1' } };
+    const resources = [
+      { apiVersion: 'tendril/v1', kind: 'Namespace', metadata: { name: orchestrator } },
+    ];
+    const body = JSON.stringify({ resources });
+    // It is refused until the new replica has reported its release.
     await group.until(
-      `${orchestrator} accepts a request`,
-      async () => (await rawRequest(`${server}/v1/tokens`, init)).status < 300,
+      `${orchestrator} accepts a namespace`,
+      async () =>
+        (await rawRequest(`${server}/v1/apply`, { ...init, method: 'POST', body })).text.includes(
+          '"created"',
+        ),
       WAIT_MS,
     );
   }
   const audit = async (...words: string[]) =>
     JSON.parse((await group.cli(...AT_ROOT, 'audit', ...words, '-o', 'json')).stdout);
   const record = { sender: { address: '127.0.0.1' } };
-  expect((await audit('list', 'token', '--limit', '2')).items).toMatchObject([
-    record,
-    record,
-  ]);
+  expect((await audit('list', 'namespace')).items).toMatchObject([record, record]);
   const verdict = await audit('verify');
   expect(verdict.ok).toBe(true);
   await group.root.kill();
