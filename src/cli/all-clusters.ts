@@ -8,6 +8,7 @@ import { CodedError } from '../core/model/errors.ts';
 import type { ChildView } from '../core/model/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
+import { unlessForbidden } from './api/unless-forbidden.ts';
 import { isClusterPath } from './context/cluster-path.ts';
 
 /** Each has two requests under way, and one token may have `limits.openStreamsPerToken`. */
@@ -16,12 +17,12 @@ const CLUSTERS_AT_ONCE = 24;
 const ANSWER_TIMEOUT_MS = 5_000;
 
 export interface ClusterAnswers<T> {
-  /** By path. The first one, with an empty path, is that of the orchestrator itself. */
+  /** By path. That of the orchestrator itself has an empty path. */
   readonly answers: readonly { readonly cluster: string; readonly answer: T }[];
   readonly unanswered: readonly { readonly cluster: string; readonly reason: string }[];
 }
 
-/** Rejects only if the orchestrator itself fails. */
+/** Rejects only if the orchestrator itself fails, or if the user may ask nowhere. */
 export async function askAllClusters<T>(
   client: ApiClient,
   ask: (client: ApiClient) => Promise<T>,
@@ -30,9 +31,13 @@ export async function askAllClusters<T>(
   const answers: { cluster: string; answer: T }[] = [];
   const unanswered: { cluster: string; reason: string }[] = [];
   const waiting: string[] = [];
+  // The roles of a user may hold only in some clusters.
+  let refused: Promise<T> | undefined;
   const visit = async (cluster: string, at: ApiClient) => {
-    const [answer, children] = await Promise.all([ask(at), at.clusters()]);
-    answers.push({ cluster, answer });
+    const asked = ask(at);
+    const [answer, children] = await Promise.all([unlessForbidden(asked, null), at.clusters()]);
+    if (answer === null) refused ??= asked;
+    else answers.push({ cluster, answer });
     for (const child of children) {
       const path = cluster === '' ? child.name : `${cluster}/${child.name}`;
       const reason = obstacleTo(path, child);
@@ -68,6 +73,7 @@ export async function askAllClusters<T>(
     }
     await Promise.race(running);
   }
+  if (answers.length === 0) await refused;
   return { answers: answers.sort(byCluster), unanswered: unanswered.sort(byCluster) };
 }
 

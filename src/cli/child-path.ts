@@ -2,14 +2,17 @@
  * Reads the instances and events of a node or a cluster such as `eu/munich/n1`. Each orchestrator
  * on this path may have declared instances that run there, and only the last one has its events.
  */
+
 import type { ChildKind } from '../core/model/membership.ts';
 import type { EventView, InstanceView } from '../core/model/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
+import { unlessForbidden } from './api/unless-forbidden.ts';
 import { isOfParent } from './kinds.ts';
 
 interface ChildActivity {
-  readonly instances: readonly InstanceView[];
+  /** Null: the user may not list them. */
+  readonly instances: readonly InstanceView[] | null;
   readonly events: readonly EventView[];
 }
 
@@ -37,10 +40,10 @@ export async function readAlongPath(
   };
   const [events, ...instances] = await Promise.all([
     ask(names.length - 1, (at) => at.events()),
-    ...names.map((_, depth) => instancesAt(depth)),
+    ...names.map((_, depth) => unlessForbidden(instancesAt(depth), null)),
   ]);
   return {
-    instances: instances.flat(),
+    instances: instances.at(-1) === null ? null : instances.flatMap((list) => list ?? []),
     events: events
       .filter(({ subject }) => subject === `${kind}/${names.at(-1)}`)
       .map((event) => ({ ...event, subject: `${kind}/${path}` })),

@@ -215,9 +215,19 @@ export async function describeChild(
     ),
     ...(summary?.devices ? [section('Devices', deviceTable(summary.devices))] : []),
     ...(usage ? [section('Use', formatUsage(usage))] : []),
-    section('Instances', here.length === 0 ? 'none\n' : instanceTable(here, context)),
+    section('Instances', childInstances(child.instances, here, context)),
     eventSection(events, new Set([`${kind}/${name}`]), context),
   ].join('');
+}
+
+/** `instances`: null if the user may not list them. */
+function childInstances(
+  count: number,
+  instances: readonly InstanceView[] | null,
+  context: CellContext,
+): string {
+  if (instances === null) return `${count}; your role does not show them\n`;
+  return instances.length === 0 ? 'none\n' : instanceTable(instances, context);
 }
 
 /** Null: an orchestrator of an earlier release does not know it. */

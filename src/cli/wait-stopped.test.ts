@@ -1,3 +1,4 @@
+import { BUILT_IN_ROLES } from '../core/access/permissions.ts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../api/testing/api-rig.ts';
 import { CliRig } from './testing/cli-rig.ts';
@@ -43,7 +44,16 @@ describe('drain --wait', () => {
     await watching();
     rig.backend.stageInstance(instanceView({ id: 'web-2', child: 'n2', replaces: 'web-1' }));
     rig.backend.dropInstance('web-1');
+    rig.backend.stageChild(childView({ name: 'n1', instances: 0 }));
     expect(await run).toMatchObject({ code: 0, stdout: 'node/n1 draining\nnode/n1 drained\n' });
+  });
+
+  it('also waits for instances that the user does not see', async () => {
+    const grants = [{ permissions: BUILT_IN_ROLES.provider, namespaces: null, level: 0 }];
+    rig.backend.principals.set('provider', { name: 'provider', grants });
+    const { code, stderr } = await rig.run('--token provider node drain n1 --wait --timeout 500ms');
+    expect(code).toBe(6);
+    expect(stderr).not.toContain('web');
   });
 
   it('waits for the instances that can leave, and then names the others', async () => {

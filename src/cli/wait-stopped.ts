@@ -1,14 +1,18 @@
 /** Waits until instances have stopped, after `delete` or `drain`, and names those that have not. */
 
+import { setTimeout as delay } from 'node:timers/promises';
 import { isConnected } from '../core/model/child-state.ts';
 import type { ChildKind } from '../core/model/membership.ts';
 import type { ChildView, InstanceView, ServiceView } from '../core/model/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { followFor } from './api/follow.ts';
+import { unlessForbidden } from './api/unless-forbidden.ts';
 import { HintedError } from './hinted-error.ts';
 import { showProgress, type WaitStatus } from './output/progress.ts';
 import { printable, type Shell } from './shell.ts';
 import { whyBound } from './texts/services.ts';
+
+const COUNT_INTERVAL_MS = 250;
 
 /** What the watch has shown so far, by name. */
 interface Watched {
@@ -62,11 +66,14 @@ export async function waitUntilDrained(
   { kind, name }: DrainedChild,
   timeoutMs: number,
 ): Promise<void> {
-  const left = await waitForNone(client, shell, timeoutMs, (watched) =>
+  const endMs = shell.nowMs() + timeoutMs;
+  const visible = await waitForNone(client, shell, timeoutMs, (watched) =>
     [...watched.instance.values()]
       .filter(({ child }) => child === name)
       .map((instance) => leaving(instance, kind, watched)),
   );
+  const left =
+    visible.length > 0 ? visible : await waitForHidden(client, shell, { kind, name }, endMs);
   if (left.length === 0) return;
   const uncordon = `${client.transport.program} ${kind} uncordon ${name}`;
   const hint = `The drain goes on. To end it: ${uncordon}`;
@@ -81,13 +88,34 @@ export async function waitUntilDrained(
   throw new HintedError('timed_out', what, detailsOf(left), hint);
 }
 
+/** A provider sees no instances, only their number. */
+async function waitForHidden(
+  client: ApiClient,
+  shell: Shell,
+  { kind, name }: DrainedChild,
+  endMs: number,
+): Promise<readonly Remainder[]> {
+  for (;;) {
+    const { instances } = await client.child(kind, name);
+    if (instances === 0) return [];
+    if (shell.nowMs() >= endMs) {
+      const reason = `has instances that your role does not show: ${instances}`;
+      return [{ subject: `${kind}/${name}`, reason, obstacle: 'none' }];
+    }
+    await delay(COUNT_INTERVAL_MS);
+  }
+}
+
 /** Prints the instances that a drain cannot move. */
 export async function nameBound(
   client: ApiClient,
   shell: Shell,
   { kind, name }: DrainedChild,
 ): Promise<void> {
-  const [services, instances] = await Promise.all([client.services(), client.instances()]);
+  const [services, instances] = await unlessForbidden(
+    Promise.all([client.services(), client.instances()]),
+    [[], []],
+  );
   for (const { child, id, service } of instances) {
     const view = child === name && services.find((one) => one.name === service);
     const bond = view ? whyBound(view, kind, name) : null;

@@ -47,9 +47,9 @@ export function register(program: Command, shell: Shell): void {
   );
 }
 
-/** null: the log is in etcd, so the orchestrator has no replicas of its own. */
+/** null: the log is in etcd, so there are no replicas. Or the user may not see the machines. */
 export function withoutReplicas(error: unknown): null {
-  if (error instanceof CodedError && error.code === 'not_found') return null;
+  if (error instanceof CodedError && ['not_found', 'forbidden'].includes(error.code)) return null;
   throw error;
 }
 
