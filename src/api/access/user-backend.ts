@@ -320,7 +320,7 @@ export class UserBackend implements Omit<Backend, Internal> {
     const headers = {
       ...call.headers,
       ...this.#init.senderHeader(),
-      ...forwardingHeaders(this.principal, child, backend.knowsUsers(child)),
+      ...forwardingHeaders(this.principal, call, backend.knowsUsers(child)),
     };
     return callChild((name) => backend.dialChild(name), { ...call, headers });
   }
