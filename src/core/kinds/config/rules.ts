@@ -82,14 +82,19 @@ export function contentsRules<Spec extends ForNodes>({
       // Another team cannot keep the owner from deleting what it shares no longer.
       const mayUseIt = (user: string) =>
         mayUse(namespaceOf(user), namespaceOf(name), present.spec as Shared);
+      // The owner must not see the names of another team.
+      const describe = (user: string, text: string) => {
+        if (!mayUseIt(user)) return [];
+        return namespaceOf(user) === namespaceOf(name) ? text : `namespace ${namespaceOf(user)}`;
+      };
       const users = [
-        ...usersOf(state, resource).flatMap(({ key }) => (mayUseIt(key) ? key : [])),
-        ...tasksThatUse(state, resource).flatMap((task) => (mayUseIt(task) ? `task ${task}` : [])),
+        ...usersOf(state, resource).flatMap(({ key }) => describe(key, key)),
+        ...tasksThatUse(state, resource).flatMap((task) => describe(task, `task ${task}`)),
       ];
       if (users.length > 0)
         return refused({
           code: 'conflict',
-          what: `${singular} ${name} is used by ${users.join(', ')}`,
+          what: `${singular} ${name} is used by ${[...new Set(users)].join(', ')}`,
           details: [],
         });
       state.removeResource(kind, name);
