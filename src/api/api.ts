@@ -85,6 +85,8 @@ export interface ApiServer {
   isTrusted(request: IncomingMessage): boolean;
   /** A request without a network, for tests. */
   inject(options: InjectOptions): Promise<LightMyRequestResponse>;
+  /** All routes, such as `GET /v1/services/:name`. */
+  readonly routes: readonly string[];
   /** The number of open streams. */
   openStreams(): number;
   /** Ends all streams and the connections of `serveConnection`. */
@@ -124,6 +126,8 @@ export async function createApi(
     frameworkErrors: (error, request, reply) => answerError(context, error, request, reply),
   }).withTypeProvider<ZodTypeProvider>();
 
+  const routes: string[] = [];
+  app.addHook('onRoute', ({ method, url }) => void routes.push(`${method} ${url}`));
   addBodyParser(app);
   addPieceParser(app);
   addHooks(app, context, senders);
@@ -143,14 +147,15 @@ export async function createApi(
     else if (DEBUG_PATH.test(url)) asRequest(context.gate ?? handler)(request, socket, head);
     else socket.destroy();
   });
-  await app.register((routes, _options, done) => {
-    clusterApiRoutes(routes, context);
+  await app.register((scope, _options, done) => {
+    clusterApiRoutes(scope, context);
     done();
   });
   await app.ready();
 
   return {
     handler,
+    routes,
     serveConnection(connection) {
       trusted.add(connection);
       served.add(connection);

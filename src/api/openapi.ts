@@ -30,6 +30,7 @@ const openApiOptions = {
       version: 'v1',
       description:
         'The API of an orchestrator: a root or a cluster. All errors have the same format, and docs/errors.md lists their codes. ' +
+        '`x-permission` is the permission that a route needs; with `any`, it depends on the request (docs/permissions.md). ' +
         'Writes accept an Idempotency-Key: a request that is repeated with the same key is applied once.',
     },
     components: {
@@ -37,7 +38,7 @@ const openApiOptions = {
         token: {
           type: 'http' as const,
           scheme: 'bearer',
-          description: 'tendril token create --role viewer|admin',
+          description: 'tendril user create NAME --role ROLE',
         },
       },
     },

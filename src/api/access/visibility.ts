@@ -62,7 +62,9 @@ export function seesChild(principal: Principal, name: string): boolean {
 export function seesEvent(principal: Principal, event: EventView): boolean {
   if (isSystemEvent(event)) return isAllowed(principal, 'system.read');
   const scope = scopeOfEvent(event) ?? undefined;
-  const kind = KIND_BY_SINGULAR.get(event.subject.split('/', 1)[0] ?? '');
+  const [word = ''] = event.subject.split('/', 1);
+  // An event does not name the topology of its operation. The steps of the operation repeat it.
+  const kind = KIND_BY_SINGULAR.get(word === 'operation' ? 'topology' : word);
   const permission = kind?.permissions.read ?? (scope ? 'services.read' : 'audit.read');
   return isAllowed(principal, permission, scope);
 }

@@ -5,7 +5,13 @@ import { type Duplex, duplexPair } from 'node:stream';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { type ApiServer, createApi } from '../api.ts';
-import type { ApiLimits, BlobService, JoinService, ReplicaGroup } from '../context.ts';
+import type {
+  ApiComponents,
+  ApiLimits,
+  BlobService,
+  JoinService,
+  ReplicaGroup,
+} from '../context.ts';
 import { ADMIN, MemoryBackend } from './memory-backend.ts';
 
 export interface ApiRig {
@@ -16,7 +22,7 @@ export interface ApiRig {
   close(): Promise<void>;
 }
 
-export interface RigOptions {
+export interface RigOptions extends Pick<ApiComponents, 'formations' | 'oidc' | 'upgrades'> {
   readonly limits?: Partial<ApiLimits>;
   readonly clock?: Clock;
   readonly admission?: JoinService;
@@ -36,6 +42,9 @@ export async function startApi(options: RigOptions = {}): Promise<ApiRig> {
       admission: options.admission,
       replicas: options.group,
       blobs: options.blobs,
+      formations: options.formations,
+      oidc: options.oidc,
+      upgrades: options.upgrades,
       replicaUrls: options.replicas,
       defect: (error) => defects.push(error),
       mintToken: () => {

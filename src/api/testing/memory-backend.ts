@@ -1,6 +1,7 @@
 /** A backend in memory that applies requests at once, to test the API. */
 
 import type { Duplex, Readable } from 'node:stream';
+import { AccessIndex } from '../../core/access/access-index.ts';
 import { type Identity, type Principal, principalOfRole } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits.ts';
@@ -34,6 +35,7 @@ import type {
   VolumeView,
 } from '../../core/model/views.ts';
 import { apply } from '../../core/orchestrator/apply.ts';
+import { refuseEscalation } from '../../core/orchestrator/escalation.ts';
 import { operationView } from '../../core/orchestrator/operation-view.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { replicasOf } from '../../core/orchestrator/places.ts';
@@ -67,6 +69,7 @@ export class MemoryBackend implements Backend {
     [ADMIN, principalOfRole('token admin', 'admin')],
     [VIEWER, principalOfRole('token viewer', 'viewer')],
   ]);
+  access = new AccessIndex([]);
   /** Those of a release without users. */
   readonly oldClusters = new Set<string>();
   /** By cluster: opens a connection to its API. */
@@ -420,8 +423,9 @@ export class MemoryBackend implements Backend {
     return principal ? ok(principal) : refused({ code, what: '', details: [] });
   }
 
-  principalOf = ({ name }: Identity): Principal => ({ name, grants: [] });
-  refuseEscalation = () => null;
+  principalOf = (identity: Identity) => this.access.principalOf(identity);
+  refuseEscalation = (principal: Principal, request: ClientRequest) =>
+    refuseEscalation(this.#core.state, principal, request);
   knowsUsers = (child: string) => !this.oldClusters.has(child);
   metrics = async () => 'tendril_services 0\n';
 

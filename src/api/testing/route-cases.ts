@@ -1,0 +1,278 @@
+/**
+ * One request for each route of the API, with the roles that may send it. The roles are written
+ * out, so that the table does not repeat a mistake in the permissions. A new route needs a row.
+ */
+import { createHash } from 'node:crypto';
+import { KINDS } from '../../core/kinds/registry.ts';
+import { WATCH_KINDS } from '../schemas.ts';
+
+/** Operator, developer and viewer are bound to one namespace. `unbound` has no role. */
+export const USERS = ['admin', 'provider', 'operator', 'developer', 'viewer', 'unbound'] as const;
+export type UserName = (typeof USERS)[number];
+
+/** A service, an object and a resource of each kind, all with one name. */
+export interface Subject {
+  readonly namespace: string;
+  readonly name: string;
+}
+
+export interface RouteRequest {
+  readonly method: string;
+  readonly path: string;
+  /** A text is sent as a piece of a blob, and all else as JSON. */
+  readonly body?: unknown;
+}
+
+export interface RouteCase {
+  /** As the router has it: `GET /v1/services/:name`. */
+  readonly route: string;
+  /** `members`: it needs a certificate. `strangers`: it needs nothing. */
+  readonly allowed: readonly UserName[] | 'members' | 'strangers';
+  request(subject: Subject): RouteRequest;
+}
+
+const ADMIN = ['admin'] as const;
+const PROVIDERS = ['admin', 'provider'] as const;
+const OPERATORS = ['admin', 'operator'] as const;
+const WRITERS = [...OPERATORS, 'developer'] as const;
+const READERS = [...WRITERS, 'viewer'] as const;
+const BOUND = [...READERS, 'provider'] as const;
+
+export const fullNameOf = ({ name, namespace }: Subject) => `${name}.${namespace}`;
+export const instanceOf = ({ name, namespace }: Subject) => `${namespace}_${name}-1`;
+export const runOf = ({ name, namespace }: Subject) => `${namespace}_${name}-run`;
+export const keyOf = ({ name, namespace }: Subject) => `${namespace}:${name}`;
+export const contentOf = ({ name }: Subject) => `the file of ${name}`;
+
+export function blobOfSubject(subject: Subject) {
+  const text = contentOf(subject);
+  return { sha256: createHash('sha256').update(text).digest('hex'), bytes: text.length };
+}
+
+export function blobPathOf(subject: Subject): string {
+  const { bytes, sha256 } = blobOfSubject(subject);
+  return `/v1/blobs/${sha256}?bytes=${bytes}&from=0`;
+}
+
+export function programOf({ name }: Subject, script: string) {
+  const command = ['sh', '-c', `echo output of ${name}; ${script}`];
+  return { runtime: 'process', command, resources: { cpu: 0.01, memory: '16Mi' } };
+}
+
+interface KindCase {
+  readonly read: readonly UserName[];
+  readonly write: readonly UserName[];
+  readonly spec: (subject: Subject) => unknown;
+}
+
+const ofTeam = (spec: KindCase['spec']): KindCase => ({ read: READERS, write: WRITERS, spec });
+const ofAdmin = (spec: unknown): KindCase => ({ read: ADMIN, write: ADMIN, spec: () => spec });
+
+const KIND_CASES: Readonly<Record<string, KindCase>> = {
+  Service: ofTeam((subject) => ({
+    ...programOf(subject, 'exec sleep 1000000'),
+    env: { WORD: subject.name },
+    volumes: [{ name: 'data', path: 'data' }],
+  })),
+  Task: ofTeam((subject) => programOf(subject, 'exit 1')),
+  Queue: ofTeam(() => ({ order: 'fifo' })),
+  Config: ofTeam(({ name }) => ({ data: { word: name } })),
+  Artifact: ofTeam(blobOfSubject),
+  Secret: { ...ofTeam(({ name }) => ({ data: { [name]: name } })), read: WRITERS },
+  Topology: {
+    ...ofTeam(() => ({ regions: { north: { one: { select: 'os=linux', count: 1 } } } })),
+    write: OPERATORS,
+  },
+  ScalingPolicy: {
+    ...ofTeam(({ name }) => ({ cluster: `${name}/north/one`, min: 1, max: 2 })),
+    write: OPERATORS,
+  },
+  Namespace: { ...ofAdmin({}), read: READERS },
+  Alert: { read: PROVIDERS, write: PROVIDERS, spec: () => ({ metric: 'silent' }) },
+  CleanupPolicy: { ...ofAdmin({}), read: PROVIDERS },
+  User: ofAdmin({}),
+  Role: ofAdmin({ permissions: ['nodes.read'] }),
+  RoleBinding: ofAdmin({ role: 'viewer', groups: ['guests'] }),
+};
+
+/** The manifest of this kind for a subject. Kinds without namespaces have one fixed name. */
+export function manifestOf(kind: string, subject: Subject) {
+  const isNamespaced = KINDS.some((known) => known.kind === kind && known.isNamespaced);
+  const fixed = kind === 'CleanupPolicy' ? 'default' : 'spare';
+  const name = isNamespaced ? fullNameOf(subject) : fixed;
+  const spec = KIND_CASES[kind]?.spec(subject);
+  return { apiVersion: 'tendril/v1', kind, metadata: { name }, spec };
+}
+
+type FromSubject<T> = T | ((subject: Subject) => T);
+
+interface RowParts {
+  /** Replaces the parameters in the path. */
+  readonly name?: FromSubject<string>;
+  readonly query?: FromSubject<string>;
+  readonly body?: FromSubject<object | string>;
+}
+
+function row(route: string, allowed: RouteCase['allowed'], parts: RowParts = {}): RouteCase {
+  const [method = '', pattern = ''] = route.split(' ');
+  const request = (subject: Subject) => {
+    const [name = 'spare', query, body] = [parts.name, parts.query, parts.body].map((part) =>
+      typeof part === 'function' ? part(subject) : part,
+    );
+    const path = pattern.replace(/:\w+/g, encodeURIComponent(name));
+    return { method, path: query ? `${path}?${query}` : path, body };
+  };
+  return { route, allowed, request };
+}
+
+function kindRows({ kind, plural }: (typeof KINDS)[number]): RouteCase[] {
+  const known = KIND_CASES[kind];
+  if (!known) return [];
+  const body = (subject: Subject) => manifestOf(kind, subject);
+  const name = (subject: Subject) => body(subject).metadata.name;
+  const readName = kind === 'Namespace' ? ({ namespace }: Subject) => namespace : name;
+  const resources = (subject: Subject) => ({ resources: [body(subject)] });
+  return [
+    row(`GET /v1/${plural}`, known.read),
+    row(`GET /v1/${plural}/:name`, known.read, { name: readName }),
+    row('POST /v1/apply', known.write, { query: 'dryRun=true', body: resources }),
+    row(`PUT /v1/${plural}/:name`, known.write, { name, body }),
+    row(`DELETE /v1/${plural}/:name`, known.write, { name }),
+  ];
+}
+
+const service = { name: fullNameOf };
+const instance = { name: instanceOf };
+const blob = {
+  name: (subject: Subject) => blobOfSubject(subject).sha256,
+  query: (subject: Subject) => blobPathOf(subject).split('?')[1] ?? '',
+};
+
+const WORK_ROWS = [
+  row('GET /v1/services/:name/versions', READERS, service),
+  row('GET /v1/services/:name/users', READERS, service),
+  row('GET /v1/services/:name/resolve', READERS, { ...service, query: 'for=203.0.113.7' }),
+  row('GET /v1/readings/services/:name', READERS, service),
+  row('POST /v1/services/:name/scale', WRITERS, { ...service, body: { replicas: 0 } }),
+  row('POST /v1/services/:name/rollback', WRITERS, { ...service, body: {} }),
+  row('POST /v1/services/:name/restart', WRITERS, service),
+  row('POST /v1/services/:name/promote', WRITERS, service),
+  row('POST /v1/apply', WRITERS, { body: (one) => ({ resources: [manifestOf('Config', one)] }) }),
+  row('POST /v1/rebalance', WRITERS, { body: (one) => ({ service: fullNameOf(one) }) }),
+  row('POST /v1/rebalance', ADMIN, { query: 'dryRun=true', body: {} }),
+  row('GET /v1/instances', READERS),
+  row('GET /v1/instances/:id', READERS, instance),
+  row('GET /v1/instances/:id/logs', READERS, instance),
+  row('GET /v1/instances/:id/metrics', READERS, instance),
+  row('POST /v1/instances/:id/migrate', WRITERS, { ...instance, body: {} }),
+  row('GET /v1/debug/:name/exec', WRITERS, { ...service, query: 'command=id' }),
+  row('GET /v1/debug/:name/download', WRITERS, { ...instance, query: 'path=data' }),
+  row('GET /v1/debug/:name/upload', WRITERS, { ...instance, query: 'path=data&name=x' }),
+  row('GET /v1/debug/:name/forward', WRITERS, { name: (one) => `service/${fullNameOf(one)}` }),
+  row('GET /v1/prometheus-targets', READERS),
+  row('GET /v1/volumes', READERS),
+  row('DELETE /v1/volumes/:name', WRITERS, { name: (one) => `${fullNameOf(one)}/data` }),
+  row('GET /v1/decisions', READERS),
+  row('GET /v1/decisions/verify', READERS),
+  // The first placement is that of the other team.
+  row('GET /v1/decisions/:number', READERS, { name: '1' }),
+  row('GET /v1/runs', READERS),
+  row('GET /v1/runs/:name', READERS, { name: runOf }),
+  row('POST /v1/runs', WRITERS, {
+    body: (one) => ({ runs: [{ id: runOf(one), name: fullNameOf(one) }] }),
+  }),
+  row('POST /v1/runs/:name/cancel', WRITERS, { name: runOf }),
+  row('GET /v1/objects', READERS, { query: 'pattern=*:*' }),
+  row('GET /v1/objects/:key', READERS, { name: keyOf }),
+  row('POST /v1/objects', WRITERS, {
+    body: (one) => ({ objects: [{ key: keyOf(one), ...blobOfSubject(one) }] }),
+  }),
+  row('DELETE /v1/objects', WRITERS, { query: (one) => `pattern=${keyOf(one)}` }),
+  row('GET /v1/blobs/:sha256', READERS, blob),
+  row('PUT /v1/blobs/:sha256', WRITERS, { ...blob, body: '' }),
+  ...['promote', 'revert', 'orphan', 'dissolve'].map((word) =>
+    row(`POST /v1/topologies/:name/${word}`, OPERATORS, { ...service, body: {} }),
+  ),
+  row('GET /v1/operations', READERS),
+  row('GET /v1/operations/:name', READERS, { name: 'op-1' }),
+];
+
+/** `node` exists, and `spare` does not. */
+const node = { name: 'node' };
+const upgrade = { step: 'report', version: '9.9.9', package: { sha256: '0'.repeat(64), bytes: 1 } };
+
+const SYSTEM_ROWS = [
+  ...['node', 'cluster'].flatMap((kind) => [
+    row(`GET /v1/${kind}s`, BOUND, kind === 'node' ? { query: 'recursive=true' } : {}),
+    row(`GET /v1/${kind}s/:name`, BOUND, node),
+    row(`GET /v1/readings/${kind}s/:name`, BOUND, node),
+    row(`POST /v1/${kind}s/:name/cordon`, PROVIDERS, { body: { cordoned: true } }),
+    row(`POST /v1/${kind}s/:name/drain`, PROVIDERS, { body: { draining: true } }),
+    row(`POST /v1/${kind}s/:name/labels`, PROVIDERS, { body: { labels: { a: 'b' } } }),
+    row(`DELETE /v1/${kind}s/:name`, PROVIDERS),
+  ]),
+  row('GET /v1/nodes/:name/usage', BOUND, node),
+  row('GET /v1/nodes/:name/connections', BOUND, node),
+  row('GET /v1/readings', BOUND),
+  row('GET /v1/top', BOUND),
+  row('GET /v1/pool', BOUND, { query: 'recursive=true' }),
+  row('GET /v1/replicas', BOUND),
+  row('POST /v1/replicas/:name/role', ADMIN, { body: { role: 'voter' } }),
+  row('POST /v1/upgrades/:name', ADMIN, { body: upgrade }),
+  row('PUT /v1/restarts/:name', PROVIDERS),
+  row('GET /metrics', PROVIDERS),
+  row('GET /v1/metrics', PROVIDERS),
+  row('GET /v1/audit', ADMIN),
+  row('GET /v1/audit/verify', ADMIN),
+  row('POST /v1/tokens', PROVIDERS, { body: { role: 'worker' } }),
+  ...['cluster', 'voter', 'learner', 'admin', 'viewer'].map((role) =>
+    row('POST /v1/tokens', ADMIN, { body: { role } }),
+  ),
+  row('DELETE /v1/tokens/:id', USERS),
+  row('GET /v1/tokens', USERS),
+  row('GET /v1/whoami', USERS),
+  row('GET /v1/status', USERS),
+  row('GET /v1/events', USERS),
+  row('GET /v1/watch', USERS, { query: `kind=${WATCH_KINDS.join()}` }),
+  row('GET /openapi.json', USERS),
+  ...['GET', 'POST', 'PUT', 'DELETE'].map((method) =>
+    row(`${method} /v1/clusters/:name/api/*`, BOUND),
+  ),
+];
+
+const MACHINE_ROWS = [
+  ...[
+    'GET /v1/health',
+    'GET /v1/ca',
+    'GET /v1/login',
+    'POST /v1/join',
+    'POST /v1/replicas/join',
+  ].map((route) => row(route, 'strangers')),
+  ...[
+    'POST /v1/renew',
+    'GET /v1/formation',
+    'POST /v1/formation/found',
+    'POST /v1/formation/problem',
+    'GET /v1/children/blobs/:sha256',
+    'GET /v1/children/objects/:key',
+    'GET /v1/children/instances/:id/objects',
+    'GET /v1/children/instances/:id/objects/:key',
+    'PUT /v1/children/instances/:id/objects/:key',
+    'DELETE /v1/children/instances/:id/objects/:key',
+    'GET /v1/services/:name/directory',
+    'POST /v1/services/:name/wake',
+    'GET /v1/replicas/blobs/:sha256',
+    'POST /v1/replicas/blobs',
+    'POST /v1/replicas/renew',
+    'POST /v1/replicas/secrets',
+    'POST /v1/replicas/move',
+    'POST /v1/replicas/upgrade',
+  ].map((route) => row(route, 'members')),
+];
+
+export const ROUTE_CASES: readonly RouteCase[] = [
+  ...KINDS.flatMap(kindRows),
+  ...WORK_ROWS,
+  ...SYSTEM_ROWS,
+  ...MACHINE_ROWS,
+];

@@ -1,0 +1,139 @@
+/** Every route with every role, at a real root and through two levels of a real tree. */
+import { Agent, request as httpsRequest } from 'node:https';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fullNameOf, runOf, USERS } from '../../src/api/testing/route-cases.ts';
+import {
+  declareTeam,
+  OTHER,
+  OWN,
+  senderOfRequests,
+  tryAllRoutes,
+} from '../../src/api/testing/try-routes.ts';
+import { type Deployment, startDeployment } from '../rig/deployment.ts';
+
+const TO_SITE = ['region', 'site'];
+const agent = new Agent({ keepAlive: true, checkServerIdentity: () => undefined });
+const tokens = new Map<string, string>();
+let site: Deployment;
+let caPem: string;
+
+function as(user: string, through: readonly string[] = []) {
+  const { port } = site.root;
+  const token = tokens.get(user) ?? '';
+  return senderOfRequests(
+    (init) => httpsRequest({ ...init, agent, ca: caPem, host: '127.0.0.1', port }),
+    token,
+    through,
+  );
+}
+
+async function cli(user: string, line: string) {
+  return site.cli('--context', 'root', '--token', tokens.get(user) ?? '', ...line.split(' '));
+}
+
+/** `role`: none for a user without a binding. */
+async function addUser(name: string, role?: string, scope: object = {}): Promise<void> {
+  const header = { apiVersion: 'tendril/v1', metadata: { name } };
+  const binding = { ...header, kind: 'RoleBinding', spec: { role, users: [name], ...scope } };
+  const resources = [{ ...header, kind: 'User' }, ...(role ? [binding] : [])];
+  const applied = await as('owner')({ method: 'POST', path: '/v1/apply', body: { resources } });
+  expect(applied.text).not.toMatch(/refused|error/);
+  tokens.set(name, (await site.api('root').createToken({ role: 'user', user: name })).token);
+}
+
+beforeAll(async () => {
+  site = await startDeployment();
+  await site.addOrchestrator('region', 'root', false);
+  await site.addOrchestrator('site', 'region', false);
+  await site.addNode('node', 'site');
+  const target = await site.target('root');
+  caPem = target.caPem ?? '';
+  tokens.set('owner', target.token);
+  for (const [orchestrator, through] of [
+    ['root', []],
+    ['site', TO_SITE],
+  ] as const)
+    for (const subject of [OTHER, OWN]) {
+      await declareTeam(as('owner', through), subject);
+      await site.running(orchestrator, fullNameOf(subject), 1, 60_000);
+      await as(
+        'owner',
+        through,
+      )({ method: 'GET', path: `/v1/runs/${runOf(subject)}?waitMs=30000` });
+    }
+  const inTeam = { namespaces: [OWN.namespace] };
+  for (const role of ['admin', 'provider']) await addUser(role, role);
+  for (const role of ['operator', 'developer', 'viewer']) await addUser(role, role, inTeam);
+  await addUser('unbound');
+  await addUser('visitor', 'developer', { ...inTeam, clusters: ['region/site'] });
+  await site.until(
+    'the site knows the last user',
+    async () => {
+      const { status } = await as('visitor', TO_SITE)({ method: 'GET', path: '/v1/services' });
+      return status === 200;
+    },
+    30_000,
+  );
+}, 240_000);
+afterAll(() => {
+  agent.destroy();
+  return site?.close();
+});
+
+test.each(USERS)('%s gets what the role allows, and nothing of the other team', async (user) => {
+  expect(await tryAllRoutes(user, as(user))).toEqual([]);
+});
+
+// The visitor is a developer whose binding holds only in the site.
+test.concurrent.each([
+  ['admin', 'admin'],
+  ['provider', 'provider'],
+  ['operator', 'operator'],
+  ['visitor', 'developer'],
+  ['viewer', 'viewer'],
+] as const)(
+  'so does %s two levels below',
+  async (user, role) => {
+    expect(await tryAllRoutes(role, as(user, TO_SITE))).toEqual([]);
+  },
+  180_000,
+);
+
+test('a binding to the site gives nothing above it', async () => {
+  for (const through of [[], ['region']])
+    expect(await as('visitor', through)({ method: 'GET', path: '/v1/services' })).toMatchObject({
+      status: 403,
+    });
+});
+
+test('the commands of a developer work, also in the site', async () => {
+  const commands = ['status', 'get nodes', 'top', 'events', 'get services -A'];
+  const ofService = ['describe service tulip', 'logs tulip', 'exec tulip -- true'];
+  const inSite = ofService.map((line) => `--cluster region/site ${line}`);
+  for (const line of [...commands, ...ofService, ...inSite]) {
+    const { exitCode, stderr, stdout } = await cli('developer', `-n ${OWN.namespace} ${line}`);
+    expect({ line, exitCode, stderr }).toEqual({ line, exitCode: 0, stderr: '' });
+    expect(stdout).not.toContain(OTHER.name);
+  }
+  const refused = await cli('developer', `-n ${OTHER.namespace} exec walnut -- true`);
+  expect(refused.stderr).toMatch(/lacks the permission \S+ in\s+namespace team-b/);
+});
+
+test('the commands of a provider work, and show nothing of the teams', async () => {
+  const commands = [
+    'status',
+    'top',
+    'events',
+    'describe node region/site/node',
+    'describe cluster region',
+  ];
+  for (const line of [
+    ...commands,
+    'node cordon region/site/node',
+    'node uncordon region/site/node',
+  ]) {
+    const { exitCode, stderr, stdout } = await cli('provider', line);
+    expect({ line, exitCode, stderr }).toEqual({ line, exitCode: 0, stderr: '' });
+    expect(stdout).not.toMatch(/tulip|walnut/);
+  }
+});
