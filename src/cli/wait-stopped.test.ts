@@ -1,6 +1,6 @@
-import { BUILT_IN_ROLES } from '../core/access/permissions.ts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../api/testing/api-rig.ts';
+import { BUILT_IN_ROLES } from '../core/access/permissions.ts';
 import { CliRig } from './testing/cli-rig.ts';
 import { childView, instanceView, serviceView } from './testing/views.ts';
 
