@@ -23,7 +23,6 @@ export const TOKEN_ROLES = [
   'user',
 ] as const;
 export type TokenRole = (typeof TOKEN_ROLES)[number];
-export type UserRole = Extract<TokenRole, 'admin' | 'viewer'>;
 
 export interface Token {
   /** The sha256 of the CA certificate in DER, 64 hex digits. */
