@@ -28,7 +28,7 @@ export function resolveSpec<T extends { readonly spec?: unknown }>(
   const spec = withFullNames(kind, holder.spec, namespace);
   const findings = [...checkBorders(kind, spec, namespace), ...checkNodes(spec, namespace)];
   if (findings.length > 0) return refused(findings);
-  if (spec === holder.spec) return ok(holder);
+  if (spec === holder.spec && namespace === DEFAULT_NAMESPACE) return ok(holder);
   // The log and the views have to pass the schema, too. `db` and `db.shop` may be the same now.
   for (const form of [spec, withRelativeNames(kind, spec, namespace)]) {
     const checked = validate(schema, { ...holder, spec: form });
