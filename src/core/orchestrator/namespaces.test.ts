@@ -91,6 +91,15 @@ test('a service outside of default waits for a node that knows namespaces', () =
   expect(site.on('old')).toEqual(['web-2']);
 });
 
+test('an older cluster gets only the published ports of default', () => {
+  site.software = withFeatures('test', FEATURES.slice(0, FEATURES.indexOf('access')));
+  site.cluster('old', ['o1']);
+  service('web.shop', { ports: [{}], publish: [{ port: 8080, at: ['old'] }] });
+  service('web', { ports: [{}], publish: [{ port: 8081, at: ['old'] }] });
+  const { published } = site.saidToChildren.findLast((message) => message.published) ?? {};
+  expect(published).toMatchObject([{ service: '../web' }]);
+});
+
 describe('NS4', () => {
   const uses = [{ service: 'db.shop' }];
 

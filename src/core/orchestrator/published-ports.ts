@@ -7,6 +7,7 @@
  */
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits.ts';
+import { DEFAULT_NAMESPACE, namespaceOf } from '../base/namespaces.ts';
 import { ABOVE } from '../model/connections.ts';
 import { CodedError } from '../model/errors.ts';
 import { hasFeature } from '../model/features.ts';
@@ -172,7 +173,12 @@ export class PublishedPorts {
     // It came with the same release as tasks.
     if (session === null || via !== null || !hasFeature(software, 'tasks')) return;
     const sent = this.#sent.get(name);
-    const ports = this.portsOf(name);
+    // An older cluster would refuse the whole message because of one name with a namespace.
+    const ports = this.portsOf(name).filter(
+      ({ service }) =>
+        hasFeature(software, 'access') ||
+        namespaceOf(service.replaceAll(ABOVE, '')) === DEFAULT_NAMESPACE,
+    );
     // A cluster that connects again may have others from before.
     if (sent?.session !== session || !isEqual(sent.ports, ports))
       this.#sendPorts(name, link, session, ports);
