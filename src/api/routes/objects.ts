@@ -1,6 +1,7 @@
 /** Objects: named values that change. Their contents are blobs (blobs.ts). */
 import type { FastifyRequest } from 'fastify';
 import { isAllowed } from '../../core/access/principal.ts';
+import { DEFAULT_NAMESPACE, fullKey } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type ObjectView, objectViewSchema } from '../../core/model/object.ts';
 import type { RequestOutcome } from '../../core/model/requests.ts';
@@ -77,8 +78,14 @@ function writeRoutes(api: Api): void {
         errors: ['conflict', 'limit_reached', 'artifact_missing'],
       },
     },
-    (request): Promise<RequestOutcome> =>
-      submit(request, { type: 'setObjects', objects: request.body.objects }),
+    (request): Promise<RequestOutcome> => {
+      // `default:a` and `a` are one object.
+      const objects = request.body.objects.map((one) => ({
+        ...one,
+        key: fullKey(one.key, DEFAULT_NAMESPACE),
+      }));
+      return submit(request, { type: 'setObjects', objects });
+    },
   );
 
   api.delete(
