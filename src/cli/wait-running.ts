@@ -2,6 +2,8 @@
  * Waits until services are ready, and shows the progress. An instance counts only after a
  * moment, because a program that crashes at once is ready before that.
  */
+
+import { fullName, namespaceOf } from '../core/base/namespaces.ts';
 import { CodedError, type ErrorDetail } from '../core/model/errors.ts';
 import type { InstanceView, ServiceView } from '../core/model/views.ts';
 import type { ApiClient } from './api/api-client.ts';
@@ -41,7 +43,12 @@ export async function warningsAbout(client: ApiClient, name: string): Promise<st
 
 /** Only a root knows them. In a cluster, the name may be that of a service above. */
 async function unknownUses(client: ApiClient, name: string): Promise<readonly string[]> {
-  const used = (await client.service(name)).spec.uses.map(({ service }) => service);
+  const namespace = namespaceOf(name);
+  const { uses } = (await client.service(name)).spec;
+  // The user may not see the services of other namespaces. The orchestrator has checked these.
+  const used = uses
+    .map(({ service }) => fullName(service, namespace))
+    .filter((service) => namespaceOf(service) === namespace);
   if (used.length === 0) return [];
   const known = new Set((await client.services()).map((service) => service.name));
   const unknown = used.filter((service) => !known.has(service));

@@ -113,3 +113,28 @@ test(
   },
   TIMEOUT_MS,
 );
+
+test(
+  'one file creates a namespace with its services, and deletes both again',
+  async () => {
+    const spec = {
+      runtime: 'process',
+      command: ['sleep', '1000000'],
+      update: { provenAfter: '1s' },
+    };
+    const file = [
+      { kind: 'Namespace', metadata: { name: 'wiki' } },
+      { kind: 'Service', metadata: { name: 'db' }, spec },
+      { kind: 'Service', metadata: { name: 'web' }, spec: { ...spec, uses: [{ service: 'db' }] } },
+    ]
+      .map((manifest) => JSON.stringify({ apiVersion: 'tendril/v1', ...manifest }))
+      .join('\n---\n');
+    const run = (...words: string[]) =>
+      site.cliWithInput(file, '--context', 'root', '-n', 'wiki', ...words, '-f', '-');
+    const applied = await run('apply', '--wait');
+    expect(applied.stdout).toContain('service/web.wiki is running');
+    expect(applied.stderr).not.toContain('does not exist');
+    expect((await run('delete')).stdout).toMatch(/namespace\/wiki deleted\n$/);
+  },
+  TIMEOUT_MS,
+);

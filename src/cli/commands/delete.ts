@@ -61,21 +61,30 @@ export function register(program: Command, shell: Shell): void {
       const references = await referencesOf(shell, called, kind, names, flags.filename);
       checkDependents(references, flags);
       await withClient(shell, called, async (client) => {
-        for (const reference of references) await deleteOne(shell, client, reference, flags);
-        if (!flags.wait) return;
-        const namesOf = (wanted: string) =>
-          references.flatMap(({ kind: of, name }) => (of === wanted ? name : []));
-        const { waitUntilDeleted } = await import('../wait-stopped.ts');
-        await waitUntilDeleted(client, shell, namesOf('service'), flags.timeout);
-        const topologies = flags.orphan ? [] : namesOf('topology');
-        const { waitForTopologies } = await import('../wait-topologies.ts');
-        await waitForTopologies(client, shell, topologies, {
-          timeoutMs: flags.timeout,
-          until: 'gone',
-        });
+        // A namespace is empty only when its services and topologies are gone.
+        const namespaces = references.filter((one) => one.kind === 'namespace');
+        const others = references.filter((one) => one.kind !== 'namespace');
+        for (const reference of others) await deleteOne(shell, client, reference, flags);
+        if (flags.wait) await waitUntilGone(shell, client, others, flags);
+        for (const reference of namespaces) await deleteOne(shell, client, reference, flags);
       });
     },
   );
+}
+
+async function waitUntilGone(
+  shell: Shell,
+  client: ApiClient,
+  references: readonly Reference[],
+  { orphan, timeout }: DeleteFlags,
+): Promise<void> {
+  const namesOf = (wanted: string) =>
+    references.flatMap(({ kind, name }) => (kind === wanted ? name : []));
+  const { waitUntilDeleted } = await import('../wait-stopped.ts');
+  await waitUntilDeleted(client, shell, namesOf('service'), timeout);
+  const topologies = orphan ? [] : namesOf('topology');
+  const { waitForTopologies } = await import('../wait-topologies.ts');
+  await waitForTopologies(client, shell, topologies, { timeoutMs: timeout, until: 'gone' });
 }
 
 async function referencesOf(
