@@ -1,10 +1,22 @@
 /** Opens the dialog for manifests, whose parser and schemas are a large part of the page. */
+import type { Permission } from '../../../src/core/access/permissions.ts';
+import { namespaceOf } from '../../../src/core/base/namespaces.ts';
 import type { ServiceView } from '../../../src/core/model/views.ts';
+import { chosenNamespace, namespaceOfManifests } from '../state/namespace.ts';
+import { may } from '../state/user.ts';
 import { DialogButton } from './action-dialog.tsx';
 import { LazyDialog } from './lazy-dialog.tsx';
 
-/** `service`: the dialog starts with its manifest. */
-export function ApplyButton({ service }: { readonly service?: ServiceView }) {
+interface ApplyButtonProps {
+  /** For the kind that the view shows. */
+  readonly needs: Permission;
+  /** The dialog starts with its manifest. */
+  readonly service?: ServiceView;
+}
+
+export function ApplyButton({ needs, service }: ApplyButtonProps) {
+  const namespace = service ? namespaceOf(service.name) : namespaceOfManifests.value;
+  if (!may(needs, service || chosenNamespace.value ? namespace : undefined)) return null;
   return (
     <DialogButton label={service ? 'Edit' : 'Apply a file'} isPrimary={!service}>
       {(close) => (
@@ -13,7 +25,7 @@ export function ApplyButton({ service }: { readonly service?: ServiceView }) {
           load={() => import('./apply-form.tsx')}
           onClose={close}
         >
-          {({ ApplyForm }) => <ApplyForm service={service} onClose={close} />}
+          {({ ApplyForm }) => <ApplyForm {...{ namespace, service }} onClose={close} />}
         </LazyDialog>
       )}
     </DialogButton>

@@ -1,7 +1,9 @@
 /** Applies manifests in three steps: the text, the preview of its changes, and the results. */
+
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { ApplyResult } from '../../../src/api/schemas.ts';
 import { comparableManifest } from '../../../src/cli/manifest/comparable-manifest.ts';
+import { DEFAULT_NAMESPACE } from '../../../src/core/base/namespaces.ts';
 import type { ServiceView } from '../../../src/core/model/views.ts';
 import { ErrorNotice, Notice } from '../components/states.tsx';
 import type { Closable } from './action-dialog.tsx';
@@ -31,16 +33,23 @@ spec:
 
 interface ApplyFormProps extends Closable {
   readonly service: ServiceView | undefined;
+  /** For resources that name none. */
+  readonly namespace: string;
 }
 
-export function ApplyForm({ service, onClose }: ApplyFormProps) {
+export function ApplyForm({ namespace, service, onClose }: ApplyFormProps) {
   const [manifest, setManifest] = useState<ManifestText>(() => ({
     name: null,
     text: service ? comparableManifest('Service', service.name, service) : '',
   }));
   const [review, setReview] = useState<Review | null>(null);
-  if (review === null) return <Editor {...{ manifest, setManifest, setReview }} />;
-  return <Changes file={manifest.name ?? '-'} {...{ review, setReview, onClose }} />;
+  if (review === null) return <Editor {...{ manifest, namespace, setManifest, setReview }} />;
+  const words = wordsFor('apply', manifest, namespace);
+  return <Changes {...{ words, review, setReview, onClose }} />;
+}
+
+function wordsFor(verb: string, { name }: ManifestText, namespace: string): string[] {
+  return [verb, '-f', name ?? '-', ...(namespace === DEFAULT_NAMESPACE ? [] : ['-n', namespace])];
 }
 
 /** The element that had the focus is gone after each step. */
@@ -52,16 +61,17 @@ function useFocus<Focused extends HTMLElement>(step?: unknown) {
 
 interface EditorProps {
   readonly manifest: ManifestText;
+  readonly namespace: string;
   readonly setManifest: (manifest: ManifestText) => void;
   readonly setReview: (review: Review) => void;
 }
 
-function Editor({ manifest, setManifest, setReview }: EditorProps) {
+function Editor({ manifest, namespace, setManifest, setReview }: EditorProps) {
   const { attempt, error, isBusy } = useAttempt();
   const preview = (event: Event): void => {
     event.preventDefault();
     void attempt(async () => {
-      const parsed = await parseManifestText(manifest);
+      const parsed = await parseManifestText(manifest, namespace);
       const results = await applyResources(parsed.resources, true);
       setReview({ ...parsed, results, isApplied: false });
     });
@@ -94,7 +104,7 @@ function Editor({ manifest, setManifest, setReview }: EditorProps) {
       </label>
       <ErrorNotice error={error} />
       <div class="dialog-foot">
-        <Command words={['diff', '-f', manifest.name ?? '-']} />
+        <Command words={wordsFor('diff', manifest, namespace)} />
         <button type="submit" class="primary">
           Preview
         </button>
@@ -104,12 +114,12 @@ function Editor({ manifest, setManifest, setReview }: EditorProps) {
 }
 
 interface ChangesProps extends Closable {
-  readonly file: string;
+  readonly words: readonly string[];
   readonly review: Review;
   readonly setReview: (review: Review | null) => void;
 }
 
-function Changes({ file, review, setReview, onClose }: ChangesProps) {
+function Changes({ words, review, setReview, onClose }: ChangesProps) {
   const { attempt, error, isBusy } = useAttempt();
   const { isApplied, notes, resources, results } = review;
   const hasChanges = results.some(({ effect }) => effect === 'created' || effect === 'changed');
@@ -135,7 +145,7 @@ function Changes({ file, review, setReview, onClose }: ChangesProps) {
       <ApplyResults {...{ results, isApplied, onClose }} />
       <ErrorNotice error={error} />
       <div class="dialog-foot" aria-busy={isBusy}>
-        <Command words={['apply', '-f', file]} />
+        <Command words={words} />
         <button type="button" onClick={() => setReview(null)}>
           Back
         </button>

@@ -1,8 +1,11 @@
 /** The buttons of an instance. */
+
 import { useId, useState } from 'preact/hooks';
+import { namespaceOfId } from '../../../src/core/base/namespaces.ts';
 import type { InstanceView } from '../../../src/core/model/views.ts';
 import { useAllNodes } from '../api/use-answer.ts';
 import { children, services } from '../state/live.ts';
+import { may } from '../state/user.ts';
 import { ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';
 import { migrate } from './actions.ts';
 import { LazyDialog } from './lazy-dialog.tsx';
@@ -13,22 +16,27 @@ const TARGETS_SUGGESTED = 50;
 export function InstanceActions({ instance }: { readonly instance: InstanceView }) {
   const { id, child } = instance;
   if (child === null) return null;
+  const namespace = namespaceOfId(id);
   return (
     <>
-      <DialogButton label="Terminal">
-        {(close) => (
-          <LazyDialog
-            title={`Terminal in ${id}`}
-            load={() => import('./terminal.tsx')}
-            onClose={close}
-          >
-            {({ TerminalPanel }) => <TerminalPanel instance={id} />}
-          </LazyDialog>
-        )}
-      </DialogButton>
-      <DialogButton label="Migrate">
-        {(close) => <MigrateDialog instance={instance} onClose={close} />}
-      </DialogButton>
+      {may('instances.exec', namespace) && (
+        <DialogButton label="Terminal">
+          {(close) => (
+            <LazyDialog
+              title={`Terminal in ${id}`}
+              load={() => import('./terminal.tsx')}
+              onClose={close}
+            >
+              {({ TerminalPanel }) => <TerminalPanel instance={id} />}
+            </LazyDialog>
+          )}
+        </DialogButton>
+      )}
+      {may('services.write', namespace) && (
+        <DialogButton label="Migrate">
+          {(close) => <MigrateDialog instance={instance} onClose={close} />}
+        </DialogButton>
+      )}
     </>
   );
 }

@@ -43,12 +43,16 @@ export async function readManifestFile(file: File): Promise<ManifestText> {
 }
 
 /** Throws a `RequestError` with the line of each mistake. */
-export async function parseManifestText({ name, text }: ManifestText): Promise<ParsedManifests> {
+export async function parseManifestText(
+  { name, text }: ManifestText,
+  namespace: string,
+): Promise<ParsedManifests> {
   checkSize(text.length);
   const notes: string[] = [];
   const source = { name: name ?? 'manifest', text, files: NO_FILES, variables: {} };
   try {
-    const manifests = await parseManifests([source], (note) => notes.push(formatDetail(note)));
+    const onNote = (note: ErrorDetail) => notes.push(formatDetail(note));
+    const manifests = await parseManifests([source], onNote, namespace);
     return { resources: manifests.map(({ resource }) => resource), notes };
   } catch (error) {
     throw error instanceof CodedError ? asRequestError(error) : error;

@@ -39,7 +39,7 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
           {(close) => <RollbackDialog {...{ name, earlier }} onClose={close} />}
         </DialogButton>
       )}
-      <ApplyButton service={service} />
+      <ApplyButton needs="services.write" service={service} />
     </>
   );
 }

@@ -9,7 +9,8 @@ import { formatAddress } from '../state/address.ts';
 import { connectionError, isLoaded } from '../state/live.ts';
 import { href, route } from '../state/router.ts';
 import { isDark, toggleTheme } from '../state/theme.ts';
-import { VIEWS } from '../views/views.ts';
+import { mayOpen, VIEWS } from '../views/views.ts';
+import { NamespaceSelect, SignedIn } from './account.tsx';
 import { Breadcrumbs } from './breadcrumbs.tsx';
 import { Icon } from './icons.tsx';
 import { SignIn } from './sign-in.tsx';
@@ -56,7 +57,8 @@ function Navigation() {
       </a>
       {[...VIEWS].map(
         ([view, { title, icon }]) =>
-          icon && (
+          icon &&
+          mayOpen(view) && (
             <a key={view} href={href(view)} aria-current={view === route.value.view && 'page'}>
               <Icon name={icon} />
               {title}
@@ -71,6 +73,8 @@ function TopBar() {
   return (
     <header class="top-bar">
       <Breadcrumbs />
+      <NamespaceSelect />
+      <SignedIn />
       <span role="status" aria-label="Connection">
         <Connection />
       </span>
@@ -132,6 +136,14 @@ function Content() {
 function ChosenView() {
   const { view, name } = route.value;
   const { List, Detail } = VIEWS.get(view) ?? {};
+  if (!mayOpen(view))
+    return (
+      <Page title="No access">
+        <Empty title="Your roles do not include this view">
+          <a href={href('')}>Go to the overview</a>
+        </Empty>
+      </Page>
+    );
   if (name === '' && List) return <List />;
   if (name !== '' && Detail) return <Detail name={name} />;
   return (

@@ -44,8 +44,8 @@ function TokenForm() {
         Sign in
       </button>
       <p class="muted">
-        Create a token with <code>tendril token create --role admin</code>. Or run{' '}
-        <code>tendril dashboard</code>, which needs none.
+        Create a token with <code>tendril token create</code>. Or run <code>tendril dashboard</code>
+        , which needs none.
       </p>
     </form>
   );

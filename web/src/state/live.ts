@@ -5,6 +5,7 @@
  * DB4: each watch starts from nothing, and replaces the state when it is complete.
  */
 import { batch, computed, effect, type ReadonlySignal, signal } from '@preact/signals';
+import { scopeOfEvent, scopeOfInstance, scopeOfName } from '../../../src/core/access/scopes.ts';
 import { backOffMs } from '../../../src/core/base/back-off.ts';
 import type {
   ChildView,
@@ -18,7 +19,9 @@ import { type RequestError, toRequestError } from '../api/error.ts';
 import { EventParser } from '../api/server-sent-events.ts';
 import { credential } from '../api/session.ts';
 import { poll } from '../api/use-answer.ts';
+import { isChosen } from './namespace.ts';
 import { clusterPath } from './router.ts';
+import { readUser, user } from './user.ts';
 
 /** Every release knows them. */
 const BASIC_KINDS = ['service', 'instance', 'child', 'event'] as const;
@@ -60,6 +63,13 @@ export const children = watched<ChildView>('child');
 /** Oldest first. */
 export const events = watched<EventView>('event');
 
+/** The same in the chosen namespace. */
+export const chosen = {
+  services: computed(() => services.value.filter(({ name }) => isChosen(scopeOfName(name)))),
+  instances: computed(() => instances.value.filter(({ id }) => isChosen(scopeOfInstance(id)))),
+  events: computed(() => events.value.filter((event) => isChosen(scopeOfEvent(event)))),
+};
+
 /** `web-2` comes before `web-10`. */
 export const compareNames = new Intl.Collator('en', { numeric: true }).compare;
 
@@ -90,6 +100,7 @@ export function startLiveState(): void {
 function forgetState(): void {
   lists.value = {};
   status.value = null;
+  user.value = null;
   isLoaded.value = false;
   connectionError.value = null;
 }
@@ -120,6 +131,9 @@ async function watch(clusters: readonly string[], stopped: AbortSignal): Promise
   let silenceTimer = expectText();
   let isDrawPlanned = false;
   let isSynced = false;
+  // A watch ends when its user loses a right, so the next one asks again.
+  const asked = readUser(clusters, signal);
+  asked.catch(() => undefined);
   try {
     for await (const text of readWatch(clusters, signal)) {
       clearTimeout(silenceTimer);
@@ -130,6 +144,8 @@ async function watch(clusters: readonly string[], stopped: AbortSignal): Promise
         if (event === 'delete') views.get(kind)?.delete(name);
         if (views.has(kind)) changed.add(kind);
         if (event !== 'synced') continue;
+        const present = await asked;
+        if (!signal.aborted) user.value = present;
         isSynced = true;
         draw();
       }

@@ -1,6 +1,8 @@
 /** All views, by the first word of their address, in the order of the navigation. */
 import type { ComponentType } from 'preact';
+import type { Permission } from '../../../src/core/access/permissions.ts';
 import type { IconName } from '../layout/icons.tsx';
+import { may } from '../state/user.ts';
 import { DecisionList } from './decisions/decision-list.tsx';
 import { DecisionPage } from './decisions/decision-page.tsx';
 import { EventList } from './events/event-list.tsx';
@@ -43,3 +45,18 @@ export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, Dashboa
   ],
   ['events', { title: 'Events', icon: 'events', List: EventList }],
 ]);
+
+/** A view needs one of these. The other views show what their user may see. */
+const NEEDS: ReadonlyMap<string, readonly Permission[]> = new Map([
+  ['nodes', ['nodes.read']],
+  ['services', ['services.read']],
+  ['instances', ['services.read']],
+  ['tasks', ['tasks.read']],
+  ['runs', ['tasks.read']],
+  ['micro-clouds', ['topologies.read', 'nodes.read']],
+  ['decisions', ['services.read']],
+]);
+
+export function mayOpen(view: string): boolean {
+  return NEEDS.get(view)?.some((permission) => may(permission)) ?? true;
+}

@@ -1,5 +1,7 @@
 /** The newest decision records, and the check of their hashes. */
+
 import { CAUSES, policyOf } from '../../../../src/cli/texts/decisions.ts';
+import { scopeOfInstance } from '../../../../src/core/access/scopes.ts';
 import type { ChainVerdict, DecisionRecord } from '../../../../src/core/model/decisions.ts';
 import { DialogButton } from '../../actions/action-dialog.tsx';
 import { Command } from '../../actions/command.tsx';
@@ -9,6 +11,7 @@ import { Dialog } from '../../components/dialog.tsx';
 import { Page } from '../../components/page.tsx';
 import { Empty, ErrorNotice, Loading, Notice } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
+import { isChosen } from '../../state/namespace.ts';
 import { href } from '../../state/router.ts';
 
 const DECISIONS_SHOWN = 200;
@@ -46,7 +49,9 @@ export function DecisionList() {
       <ErrorNotice error={error} />
       <Table
         label="decisions"
-        rows={value?.items.toReversed() ?? []}
+        rows={
+          value?.items.filter(({ instance }) => isChosen(scopeOfInstance(instance))).reverse() ?? []
+        }
         columns={COLUMNS}
         keyOf={({ number }) => number}
         empty={

@@ -4,7 +4,7 @@ import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { Page } from '../../components/page.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
-import { events } from '../../state/live.ts';
+import { chosen } from '../../state/live.ts';
 import { clusterHref, href } from '../../state/router.ts';
 
 const COLUMNS: readonly TableColumn<EventView>[] = [
@@ -33,7 +33,7 @@ const COLUMNS: readonly TableColumn<EventView>[] = [
 export function EventList() {
   return (
     <Page title="Events">
-      <EventTable events={events.value} />
+      <EventTable events={chosen.events.value} />
     </Page>
   );
 }

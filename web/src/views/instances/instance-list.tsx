@@ -5,7 +5,7 @@ import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx
 import { Page } from '../../components/page.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import { instanceCondition } from '../../state/health.ts';
-import { instances } from '../../state/live.ts';
+import { chosen } from '../../state/live.ts';
 import { clusterHref, href, nodeHref } from '../../state/router.ts';
 
 const COLUMNS: readonly TableColumn<InstanceView>[] = [
@@ -31,7 +31,7 @@ const COLUMNS: readonly TableColumn<InstanceView>[] = [
 export function InstancesView() {
   return (
     <Page title="Instances">
-      <InstanceTable instances={instances.value} />
+      <InstanceTable instances={chosen.instances.value} />
     </Page>
   );
 }

@@ -1,5 +1,7 @@
 /** One instance with its output. The page stays of use when the instance has ended. */
+
 import { formatEndpoint, isOfService } from '../../../../src/cli/texts/services.ts';
+import { namespaceOfId } from '../../../../src/core/base/namespaces.ts';
 import type { InstanceView } from '../../../../src/core/model/views.ts';
 import { Command } from '../../actions/command.tsx';
 import { InstanceActions } from '../../actions/instance-actions.tsx';
@@ -11,6 +13,7 @@ import { Notice } from '../../components/states.tsx';
 import { instanceCondition } from '../../state/health.ts';
 import { events, instances, services } from '../../state/live.ts';
 import { href } from '../../state/router.ts';
+import { may } from '../../state/user.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { Missing } from '../missing.tsx';
 import { isUnplaced } from '../services/unplaced.ts';
@@ -35,7 +38,7 @@ export function InstancePage({ name: id }: { readonly name: string }) {
       actions={instance && <InstanceActions instance={instance} />}
     >
       {instance ? <Present instance={instance} /> : <Ended id={id} />}
-      {instance?.node !== '' && (
+      {instance?.node !== '' && may('logs.read', namespaceOfId(id)) && (
         <Section title="Logs" actions={<Command words={['logs', id, '-f']} />}>
           <Logs id={id} revision={`${instance?.state} ${instance?.restarts}`} />
         </Section>

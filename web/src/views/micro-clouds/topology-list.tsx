@@ -1,6 +1,8 @@
 /** The topologies, and the pool of free nodes from which they form clusters. */
+
 import type { PoolAnswer } from '../../../../src/api/schemas.ts';
 import { otherLabelsOf, readableAmount } from '../../../../src/cli/texts/free-nodes.ts';
+import { scopeOfName } from '../../../../src/core/access/scopes.ts';
 import { parseBytes } from '../../../../src/core/base/quantity.ts';
 import type { TopologyView } from '../../../../src/core/kinds/topology/schema.ts';
 import type { FreeNodeView } from '../../../../src/core/model/views.ts';
@@ -11,7 +13,9 @@ import { Page, Section } from '../../components/page.tsx';
 import { Empty, ErrorNotice, Loading } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import { watched } from '../../state/live.ts';
+import { isChosen } from '../../state/namespace.ts';
 import { href, nodeHref } from '../../state/router.ts';
+import { may } from '../../state/user.ts';
 import { topologyCondition } from './conditions.ts';
 
 export const topologies = watched<TopologyView>('topology');
@@ -65,23 +69,27 @@ function amountColumn(title: string, label: string): TableColumn<FreeNodeView> {
 
 export function TopologyList() {
   return (
-    <Page title="Micro clouds" actions={<ApplyButton />}>
-      <Section title="Topologies">
-        <Table
-          label="topologies"
-          rows={topologies.value}
-          columns={TOPOLOGY_COLUMNS}
-          keyOf={({ name }) => name}
-          empty={
-            <Empty title="No topologies">
-              A manifest with <code>kind: Topology</code> forms clusters from free nodes.
-            </Empty>
-          }
-        />
-      </Section>
-      <Section title="Pool of free nodes">
-        <PoolTable />
-      </Section>
+    <Page title="Micro clouds" actions={<ApplyButton needs="topologies.write" />}>
+      {may('topologies.read') && (
+        <Section title="Topologies">
+          <Table
+            label="topologies"
+            rows={topologies.value.filter(({ name }) => isChosen(scopeOfName(name)))}
+            columns={TOPOLOGY_COLUMNS}
+            keyOf={({ name }) => name}
+            empty={
+              <Empty title="No topologies">
+                A manifest with <code>kind: Topology</code> forms clusters from free nodes.
+              </Empty>
+            }
+          />
+        </Section>
+      )}
+      {may('nodes.read') && (
+        <Section title="Pool of free nodes">
+          <PoolTable />
+        </Section>
+      )}
     </Page>
   );
 }

@@ -1,4 +1,5 @@
 /** One node of this orchestrator: what it has, and what it runs. */
+
 import { isConnected } from '../../../../src/core/model/child-state.ts';
 import type { ChildView } from '../../../../src/core/model/views.ts';
 import { DrainButton } from '../../actions/drain-button.tsx';
@@ -8,8 +9,9 @@ import { Badge } from '../../components/badge.tsx';
 import { Facts, Page, Section } from '../../components/page.tsx';
 import { Empty, Notice } from '../../components/states.tsx';
 import { childCondition } from '../../state/health.ts';
-import { children, events, instances } from '../../state/live.ts';
+import { children, chosen, events } from '../../state/live.ts';
 import { href } from '../../state/router.ts';
+import { may } from '../../state/user.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { InstanceTable } from '../instances/instance-list.tsx';
 import { Reserved } from './capacity.tsx';
@@ -27,7 +29,11 @@ export function NodePage({ name }: { readonly name: string }) {
     );
   const condition = childCondition(node);
   return (
-    <Page title={name} badge={<Badge {...condition} />} actions={<DrainButton child={node} />}>
+    <Page
+      title={name}
+      badge={<Badge {...condition} />}
+      actions={may('nodes.write') && <DrainButton child={node} />}
+    >
       {!isConnected(node) && (
         <Notice health={condition.health} title="The node is not connected">
           Check that tendril runs there, and that it reaches this orchestrator:{' '}
@@ -36,12 +42,16 @@ export function NodePage({ name }: { readonly name: string }) {
       )}
       <Facts facts={factsOf(node)} />
       <Usage path={`/v1/readings/nodes/${encodeURIComponent(name)}`} />
-      <Section title="Instances">
-        <InstanceTable instances={instances.value.filter(({ child }) => child === name)} />
-      </Section>
-      <Section title="Events">
-        <EventTable events={events.value.filter(({ subject }) => subject === `node/${name}`)} />
-      </Section>
+      {may('services.read') && (
+        <Section title="Instances">
+          <InstanceTable instances={chosen.instances.value.filter(({ child }) => child === name)} />
+        </Section>
+      )}
+      {may('system.read') && (
+        <Section title="Events">
+          <EventTable events={events.value.filter(({ subject }) => subject === `node/${name}`)} />
+        </Section>
+      )}
     </Page>
   );
 }

@@ -8,8 +8,10 @@ import { Usage } from '../../charts/usage.tsx';
 import { Badge, HealthIcon } from '../../components/badge.tsx';
 import { Meter } from '../../components/meter.tsx';
 import { Columns, Page, Section } from '../../components/page.tsx';
-import { children, events, instances, services, status } from '../../state/live.ts';
+import { Notice } from '../../components/states.tsx';
+import { children, chosen, status } from '../../state/live.ts';
 import { clusterPath, href } from '../../state/router.ts';
+import { may, user } from '../../state/user.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { capacityOf, formatAmount } from '../nodes/capacity.tsx';
 import { NoNodes } from '../nodes/node-list.tsx';
@@ -29,8 +31,8 @@ export function Overview() {
   const parent = status.value?.parent ?? null;
   const problems = findProblems({
     parent,
-    services: services.value,
-    instances: instances.value,
+    services: chosen.services.value,
+    instances: chosen.instances.value,
     clusters,
     nodes,
   });
@@ -41,26 +43,33 @@ export function Overview() {
       title={clusterPath.value.at(-1) ?? status.value?.name ?? 'Overview'}
       badge={<Badge health={health ?? 'good'} label={health ? count : 'No problems'} />}
     >
+      {user.value?.roles.length === 0 && (
+        <Notice health="warning" title="You have no role here">
+          Ask an administrator for a role binding.
+        </Notice>
+      )}
       {problems.length > 0 && <Problems problems={problems} />}
       <Totals clusters={clusters} nodes={nodes.items} />
       <Columns>
-        <Section title="Tree">
-          {own.length > 0 ? <Tree clusters={clusters} nodes={nodes.items} /> : <NoNodes />}
-          {own.length > 0 && marks.length === 0 && (
-            <p class="muted">
-              For a map, start nodes with <code>--position LATITUDE,LONGITUDE</code>.
-            </p>
-          )}
-        </Section>
+        {(own.length > 0 || may('nodes.read')) && (
+          <Section title="Tree">
+            {own.length > 0 ? <Tree clusters={clusters} nodes={nodes.items} /> : <NoNodes />}
+            {own.length > 0 && marks.length === 0 && (
+              <p class="muted">
+                For a map, start nodes with <code>--position LATITUDE,LONGITUDE</code>.
+              </p>
+            )}
+          </Section>
+        )}
         {marks.length > 0 && (
           <Section title="Map">
             <SiteMap marks={marks} nodes={nodes.items} />
           </Section>
         )}
       </Columns>
-      <Usage path="/v1/readings" />
+      {may('nodes.read') && <Usage path="/v1/readings" />}
       <Section title="Recent events" actions={<a href={href('events')}>All events</a>}>
-        <EventTable events={events.value.slice(-RECENT_EVENTS)} />
+        <EventTable events={chosen.events.value.slice(-RECENT_EVENTS)} />
       </Section>
     </Page>
   );
@@ -100,7 +109,7 @@ interface TotalsProps {
 }
 
 function Totals({ clusters, nodes }: TotalsProps) {
-  const all = services.value;
+  const all = chosen.services.value;
   const sum = (field: 'running' | 'wanted') => all.reduce((total, one) => total + one[field], 0);
   const connected = children.value.filter((child) => isConnected(child) && child.state !== 'used');
   const reserved = (title: string, resource: 'cpuMilli' | 'memoryBytes') => {
@@ -125,15 +134,19 @@ function Totals({ clusters, nodes }: TotalsProps) {
         />
       )}
       <Total title="Nodes connected" part={nodes.filter(isConnected).length} whole={nodes.length} />
-      <Total
-        title="Services complete"
-        part={
-          all.filter(({ phase, running, wanted }) => running >= wanted && phase !== 'REQUESTED')
-            .length
-        }
-        whole={all.length}
-      />
-      <Total title="Instances ready" part={sum('running')} whole={sum('wanted')} />
+      {may('services.read') && (
+        <>
+          <Total
+            title="Services complete"
+            part={
+              all.filter(({ phase, running, wanted }) => running >= wanted && phase !== 'REQUESTED')
+                .length
+            }
+            whole={all.length}
+          />
+          <Total title="Instances ready" part={sum('running')} whole={sum('wanted')} />
+        </>
+      )}
       {reserved('CPU reserved', 'cpuMilli')}
       {reserved('Memory reserved', 'memoryBytes')}
     </div>

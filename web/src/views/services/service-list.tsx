@@ -7,7 +7,7 @@ import { Page } from '../../components/page.tsx';
 import { Empty } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import { serviceCondition } from '../../state/health.ts';
-import { services } from '../../state/live.ts';
+import { chosen } from '../../state/live.ts';
 import { href } from '../../state/router.ts';
 import { UnplacedServices } from './why-unplaced.tsx';
 
@@ -32,11 +32,11 @@ const COLUMNS: readonly TableColumn<ServiceView>[] = [
 
 export function ServiceList() {
   return (
-    <Page title="Services" actions={<ApplyButton />}>
+    <Page title="Services" actions={<ApplyButton needs="services.write" />}>
       <UnplacedServices />
       <Table
         label="services"
-        rows={services.value}
+        rows={chosen.services.value}
         columns={COLUMNS}
         keyOf={({ name }) => name}
         empty={<Empty title="No services">Apply a manifest or a Compose file to start one.</Empty>}

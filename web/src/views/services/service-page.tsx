@@ -1,4 +1,5 @@
 /** One service: its problems first, then its instances, users, versions and events. */
+import { namespaceOf } from '../../../../src/core/base/namespaces.ts';
 import { runtimesOf } from '../../../../src/core/model/runtime-names.ts';
 import './services.css';
 import { readableBytes, readableCpu } from '../../../../src/cli/output/amounts.ts';
@@ -16,6 +17,7 @@ import { formatAddress } from '../../state/address.ts';
 import { serviceCondition } from '../../state/health.ts';
 import { events, instances, services } from '../../state/live.ts';
 import { clusterPath } from '../../state/router.ts';
+import { may } from '../../state/user.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { InstanceTable } from '../instances/instance-list.tsx';
 import { Missing } from '../missing.tsx';
@@ -31,12 +33,13 @@ export function ServicePage({ name }: { readonly name: string }) {
   const versionsPath = isOwn ? `/v1/services/${encodeURIComponent(name)}/versions` : null;
   const versions = useAnswer<{ items: VersionView[] }>(versionsPath).value?.items ?? [];
   if (!service) return <Missing noun="service" name={name} view="services" />;
+  const mayChange = isOwn && may('services.write', namespaceOf(name));
   const own = instances.value.filter((one) => one.service === name);
   return (
     <Page
       title={name}
       badge={<Badge {...serviceCondition(service)} />}
-      actions={isOwn && <ServiceActions {...{ service, versions }} />}
+      actions={mayChange && <ServiceActions {...{ service, versions }} />}
     >
       <WhyUnplaced instances={own} />
       <ServiceNotices service={service} instances={own} />

@@ -2,7 +2,7 @@
 import type { InstanceView } from '../../../../src/core/model/views.ts';
 import { Age } from '../../components/age.tsx';
 import { Notice } from '../../components/states.tsx';
-import { children, instances } from '../../state/live.ts';
+import { children, chosen } from '../../state/live.ts';
 import { clusterHref, href, nodeHref } from '../../state/router.ts';
 import { groupInstances } from './sites.ts';
 import { groupRefusals, isUnplaced, type RefusalGroup } from './unplaced.ts';
@@ -12,7 +12,10 @@ const REFUSALS_SHOWN = 5;
 
 /** One notice for each service with instances that are not placed. */
 export function UnplacedServices() {
-  const waiting = groupInstances(instances.value.filter(isUnplaced), ({ service }) => service);
+  const waiting = groupInstances(
+    chosen.instances.value.filter(isUnplaced),
+    ({ service }) => service,
+  );
   const more = waiting.length - NOTICES_SHOWN;
   return (
     <>

@@ -1,7 +1,9 @@
 /** One run: the result of each part, and the output of the chosen part. */
+
 import { useState } from 'preact/hooks';
 import { formatSeconds } from '../../../../src/cli/output/age.ts';
 import { resultOf } from '../../../../src/cli/texts/runs.ts';
+import { namespaceOfId } from '../../../../src/core/base/namespaces.ts';
 import type { PartView, RunView } from '../../../../src/core/model/run-view.ts';
 import { ActionButton } from '../../actions/action-dialog.tsx';
 import { cancelRun } from '../../actions/actions.ts';
@@ -15,6 +17,7 @@ import { Facts, Page, Section } from '../../components/page.tsx';
 import { Notice } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import { href } from '../../state/router.ts';
+import { may } from '../../state/user.ts';
 import { Unanswered } from '../missing.tsx';
 import { RUNS_MS, runCondition } from './run-table.tsx';
 import { tasks } from './task-list.tsx';
@@ -48,7 +51,7 @@ export function RunPage({ name: id }: { readonly name: string }) {
     Took: endedAtMs !== null && formatSeconds(endedAtMs - createdAtMs),
     Age: <Age sinceMs={createdAtMs} />,
   };
-  const cancel = endedAtMs === null && (
+  const cancel = endedAtMs === null && may('tasks.write', namespaceOfId(id)) && (
     <ActionButton verb="Cancel run" subject={id} action={cancelRun(id)}>
       <p>The run ends, and its processes stop.</p>
     </ActionButton>
@@ -93,7 +96,7 @@ function Parts({ run: { id, parts } }: { readonly run: RunView }) {
           keyOf={({ index }) => index}
         />
       </Section>
-      {part && part.node !== '' && (
+      {part && part.node !== '' && may('logs.read', namespaceOfId(id)) && (
         <Section title="Logs" actions={<Command words={words} />}>
           {/* While it runs, its cluster knows the node. */}
           <Logs key={chosen} id={part.id} node={part.state === 'RUNNING' ? undefined : part.node} />

@@ -1,4 +1,5 @@
 /** The newest runs of all tasks, or of one. */
+
 import { resultOf } from '../../../../src/cli/texts/runs.ts';
 import type { RunView } from '../../../../src/core/model/run-view.ts';
 import type { TaskState } from '../../../../src/core/model/task.ts';
@@ -7,6 +8,7 @@ import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx
 import { ErrorNotice, Loading } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import type { HealthCondition, HealthLevel } from '../../state/health.ts';
+import { chosenNamespace } from '../../state/namespace.ts';
 import { href } from '../../state/router.ts';
 
 const RUNS_SHOWN = 200;
@@ -54,8 +56,10 @@ const COLUMNS: readonly TableColumn<RunView>[] = [
 type RunList = { readonly items: readonly RunView[] };
 
 export function RunTable({ task }: { readonly task?: string }) {
-  const ofTask = task === undefined ? '' : `&task=${encodeURIComponent(task)}`;
-  const newest = useAnswer<RunList>(`/v1/runs?newest=true&limit=${RUNS_SHOWN}${ofTask}`, RUNS_MS);
+  const [field, wanted] =
+    task === undefined ? ['namespace', chosenNamespace.value] : ['task', task];
+  const filter = wanted === '' ? '' : `&${field}=${encodeURIComponent(wanted)}`;
+  const newest = useAnswer<RunList>(`/v1/runs?newest=true&limit=${RUNS_SHOWN}${filter}`, RUNS_MS);
   // A cluster of the previous release refuses the query. It lists runs in alphabetical order.
   const isRefused = newest.error?.code === 'invalid_request';
   const all = useAnswer<RunList>(isRefused ? `/v1/runs?limit=${PAGE}` : null, RUNS_MS);

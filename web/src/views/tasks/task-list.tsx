@@ -1,4 +1,6 @@
 /** Declared tasks, their queues, and the newest runs. */
+
+import { scopeOfName } from '../../../../src/core/access/scopes.ts';
 import type { QueueView } from '../../../../src/core/kinds/queue/schema.ts';
 import { startsOf } from '../../../../src/core/kinds/task/columns.ts';
 import type { TaskView } from '../../../../src/core/kinds/task/schema.ts';
@@ -12,6 +14,7 @@ import { Empty, Loading } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import type { HealthCondition } from '../../state/health.ts';
 import { watched } from '../../state/live.ts';
+import { isChosen } from '../../state/namespace.ts';
 import { href } from '../../state/router.ts';
 import { Missing } from '../missing.tsx';
 import { RUNS_MS, RunTable, runCondition } from './run-table.tsx';
@@ -44,12 +47,12 @@ export function TaskList() {
     useAnswer<{ items: TaskView[] }>('/v1/tasks', RUNS_MS).value?.items ?? tasks.value;
   const queues = useAnswer<{ items: QueueView[] }>('/v1/queues', RUNS_MS).value?.items;
   return (
-    <Page title="Tasks" actions={<ApplyButton />}>
+    <Page title="Tasks" actions={<ApplyButton needs="tasks.write" />}>
       <Columns>
         <Section title="Declared tasks">
           <Table
             label="tasks"
-            rows={declared}
+            rows={declared.filter(({ name }) => isChosen(scopeOfName(name)))}
             columns={TASK_COLUMNS}
             keyOf={({ name }) => name}
             empty={
@@ -62,7 +65,7 @@ export function TaskList() {
         <Section title="Queues">
           <Table
             label="queues"
-            rows={queues ?? []}
+            rows={queues?.filter(({ name }) => isChosen(scopeOfName(name))) ?? []}
             columns={QUEUE_COLUMNS}
             keyOf={({ name }) => name}
             empty={

@@ -1,0 +1,29 @@
+/** The namespace that lists are limited to. The page of a single thing does not depend on it. */
+import { computed, signal } from '@preact/signals';
+import type { Scope } from '../../../src/core/access/principal.ts';
+import { DEFAULT_NAMESPACE } from '../../../src/core/base/namespaces.ts';
+import { user } from './user.ts';
+
+const STORED = 'tendril-namespace';
+
+/** Empty: all that the user may read. */
+export const chosenNamespace = signal(sessionStorage.getItem(STORED) ?? '');
+
+export function chooseNamespace(namespace: string): void {
+  sessionStorage.setItem(STORED, namespace);
+  chosenNamespace.value = namespace;
+}
+
+/** `scope` null: it belongs to the system, which all namespaces depend on. */
+export function isChosen(scope: Scope | null): boolean {
+  return (
+    chosenNamespace.value === '' || scope === null || scope.namespace === chosenNamespace.value
+  );
+}
+
+/** For manifests that name none: the chosen namespace, or else the user's only one. */
+export const namespaceOfManifests = computed(() => {
+  const named = new Set(user.value?.grants.flatMap(({ namespaces }) => namespaces ?? [null]));
+  const [only] = named.size === 1 ? named : [];
+  return chosenNamespace.value || (only ?? DEFAULT_NAMESPACE);
+});
