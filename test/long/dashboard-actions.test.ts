@@ -184,7 +184,7 @@ test('opens a terminal through the root, but a viewer changes nothing', async ()
   const [instance] = await site.running('city', 'parent:db-3', 1);
   const address = `#/@city/instances/${instance?.id}`;
   await goTo(page, address);
-  let dialog = await openDialog(page, 'Terminal');
+  const dialog = await openDialog(page, 'Terminal');
   await dialog.getByText('Connected').waitFor();
   await page.keyboard.type('echo answer-$((6 * 7))\n');
   await dialog.getByText('answer-42').waitFor();
@@ -198,14 +198,8 @@ test('opens a terminal through the root, but a viewer changes nothing', async ()
   const target = { ...(await site.target('root')), token: await site.token('root', 'viewer') };
   const viewer = await browser.open(target, { viewport: PHONE, colorScheme: 'dark' });
   await goTo(viewer, address);
-  dialog = await openDialog(viewer, 'Terminal');
-  await dialog.getByText('Use a token with the role admin').waitFor();
-  await goTo(viewer, '#/services/db');
-  dialog = await openDialog(viewer, 'Restart');
-  await pressButton(dialog, 'Restart');
-  await dialog.getByRole('alert').getByText('Use a token with the role admin').waitFor();
-  await expectAccessible(viewer);
-  await pressButton(dialog, 'Close');
+  await viewer.getByRole('heading', { name: 'Logs' }).waitFor();
+  expect(await viewer.locator('.page-head button').count()).toBe(0);
   await expectAccessible(viewer);
   await viewer.close();
 });

@@ -1,0 +1,119 @@
+/** The dashboard of a developer, of a provider, and of an administrator with several namespaces. */
+import type { Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { findAccessibilityProblems, PHONE, showView, TestBrowser } from '../rig/browser.ts';
+import {
+  commandIn,
+  openDialog,
+  pressButton,
+  previewManifest,
+  rowsWith,
+} from '../rig/browser-actions.ts';
+import { type Deployment, startDeployment } from '../rig/deployment.ts';
+
+let site: Deployment;
+let browser: TestBrowser;
+
+const manifest = (kind: string, name: string, spec: object = {}) =>
+  JSON.stringify({ apiVersion: 'tendril/v1', kind, metadata: { name }, spec });
+const SLEEP = { runtime: 'process', command: ['sleep', '1000000'] };
+
+beforeAll(async () => {
+  const deployment = startDeployment({ clusters: { ulm: 1 } });
+  [site, browser] = await Promise.all([deployment, TestBrowser.start()]);
+  const manifests = [
+    ...['shop', 'lab'].map((name) => manifest('Namespace', name)),
+    ...['web', 'web.shop', 'web.lab'].map((name) => manifest('Service', name, SLEEP)),
+    ...['backup.shop', 'backup.lab'].map((name) => manifest('Task', name, SLEEP)),
+  ];
+  const words = ['--context', 'root', 'apply', '-f', '-', '--wait'];
+  expect(await site.cliWithInput(manifests.join('\n---\n'), ...words)).toMatchObject({
+    exitCode: 0,
+  });
+});
+afterAll(() => Promise.all([browser?.close(), site?.close()]));
+
+/** `refused` collects the requests of the page that the API refuses. */
+async function openAs(name: string, ...flags: string[]) {
+  const { stdout } = await site.cli('--context', 'root', 'user', 'create', name, ...flags);
+  const token = /tdl1\.\S+/.exec(stdout)?.[0] ?? '';
+  const page = await browser.open({ ...(await site.target('root')), token });
+  const refused: string[] = [];
+  page.on('response', (answer) => answer.status() >= 400 && refused.push(answer.url()));
+  return { page, refused };
+}
+
+const viewsOf = (page: Page) =>
+  page.getByRole('navigation', { name: 'Views' }).getByRole('link').allTextContents();
+
+/** The buttons beside the title of each view. */
+async function buttonsAt(page: Page, ...addresses: string[]): Promise<string[]> {
+  const buttons: string[] = [];
+  for (const address of addresses) {
+    await showView(page, address);
+    expect(await page.locator('main').textContent(), address).not.toMatch(/lab\b|lacks/);
+    await page.screenshot({ path: `/tmp/power-shots/${await page.locator('.signed-in').textContent().then((t) => t?.split(' ')[0])}${address.replace(/\W/g, '_')}.png` }); // SHOT
+    buttons.push(...(await page.locator('.page-head button').allTextContents()));
+  }
+  return buttons;
+}
+
+test('a developer works in her namespace, and nothing is refused', async () => {
+  const { page, refused } = await openAs('ada', '--role', 'developer', '--namespace', 'shop');
+  await page.getByText('ada (developer in shop)').waitFor();
+  expect(await buttonsAt(page, '#/', '#/nodes', '#/micro-clouds', '#/events')).toEqual([]);
+  expect(await buttonsAt(page, '#/@ulm', '#/@ulm/nodes/ulm-1')).toEqual([]);
+  expect(await buttonsAt(page, '#/services/web.shop', '#/instances/shop_web-1')).toEqual([
+    ...['Scale', 'Restart', 'Edit', 'Terminal', 'Migrate'],
+  ]);
+  expect(await buttonsAt(page, '#/decisions', '#/tasks')).toEqual(['Verify', 'Apply a file']);
+  const dialog = await openDialog(page, 'Apply a file');
+  await previewManifest(dialog, manifest('Task', 'report', SLEEP));
+  await pressButton(dialog, 'Apply');
+  expect(await commandIn(dialog)).toBe('tendril apply -f - -n shop');
+  await pressButton(dialog, 'Done');
+  await rowsWith(page, 'tasks', 'report.shop').waitFor();
+  expect(refused).toEqual([]);
+  await page.close();
+});
+
+test('a provider sees machines, and nothing of their users', async () => {
+  const { page, refused } = await openAs('pat', '--role', 'provider');
+  expect(await viewsOf(page)).toEqual(['Tendril', 'Overview', 'Nodes', 'Micro clouds', 'Events']);
+  const views = ['#/', '#/nodes', '#/micro-clouds', '#/events', '#/@ulm/nodes/ulm-1', '#/services'];
+  expect(await buttonsAt(page, ...views)).toEqual(['Drain']);
+  await page.getByText('Your roles do not include this view').waitFor();
+  expect(refused).toEqual([]);
+  await page.close();
+});
+
+test('a user of one cluster finds the way there', async () => {
+  const { page, refused } = await openAs('uli', '--role', 'provider', '--in-cluster', 'ulm');
+  expect(await buttonsAt(page, '#/')).toEqual([]);
+  await page.getByRole('link', { name: 'ulm', exact: true }).click();
+  await page.getByRole('link', { name: 'Nodes' }).waitFor();
+  expect(refused).toEqual([]);
+  await page.close();
+});
+
+test('the chosen namespace limits the lists, and does not move an edited service', async () => {
+  const page = await browser.open(await site.target('root'), { viewport: PHONE });
+  await showView(page, '#/services');
+  const namesIn = (table: string) => rowsWith(page, table).getByRole('link').allTextContents();
+  expect(await namesIn('services')).toEqual(['web', 'web.lab', 'web.shop']);
+  await page.getByLabel('Namespace').selectOption('lab');
+  await rowsWith(page, 'services', 'web.shop').waitFor({ state: 'detached' });
+  expect(await namesIn('services')).toEqual(['web.lab']);
+  expect(await findAccessibilityProblems(page)).toEqual([]);
+  await page.screenshot({ path: '/tmp/power-shots/admin-phone.png' }); // SHOT
+  await showView(page, '#/tasks');
+  expect(await namesIn('tasks')).toEqual(['backup.lab']);
+  await page.setViewportSize({ width: 1280, height: 500 }); await page.screenshot({ path: '/tmp/power-shots/admin.png' }); // SHOT
+  for (const service of ['web', 'web.shop']) {
+    await showView(page, `#/services/${service}`);
+    const dialog = await openDialog(page, 'Edit');
+    await pressButton(dialog, 'Preview');
+    await dialog.getByText('unchanged').waitFor();
+  }
+  await page.close();
+});
