@@ -91,7 +91,7 @@ test('retired terms stay retired', () => {
 
 test('every error code can happen', () => {
   const texts = shipped
-    .filter(({ path }) => path !== 'src/core/model/errors.ts')
+    .filter(({ path }) => !/^src\/core\/model\/(runtime-)?errors\.ts$/.test(path))
     .map(({ text }) => text);
   expect(
     Object.keys(ERRORS).filter((code) => !texts.some((text) => text.includes(`'${code}'`))),
