@@ -52,7 +52,6 @@ async function buttonsAt(page: Page, ...addresses: string[]): Promise<string[]> 
   for (const address of addresses) {
     await showView(page, address);
     expect(await page.locator('main').textContent(), address).not.toMatch(/lab\b|lacks/);
-    await page.screenshot({ path: `/tmp/power-shots/${await page.locator('.signed-in').textContent().then((t) => t?.split(' ')[0])}${address.replace(/\W/g, '_')}.png` }); // SHOT
     buttons.push(...(await page.locator('.page-head button').allTextContents()));
   }
   return buttons;
@@ -63,8 +62,13 @@ test('a developer works in her namespace, and nothing is refused', async () => {
   await page.getByText('ada (developer in shop)').waitFor();
   expect(await buttonsAt(page, '#/', '#/nodes', '#/micro-clouds', '#/events')).toEqual([]);
   expect(await buttonsAt(page, '#/@ulm', '#/@ulm/nodes/ulm-1')).toEqual([]);
-  expect(await buttonsAt(page, '#/services/web.shop', '#/instances/shop_web-1')).toEqual([
-    ...['Scale', 'Restart', 'Edit', 'Terminal', 'Migrate'],
+  const [instance] = await site.running('root', 'web.shop', 1);
+  expect(await buttonsAt(page, '#/services/web.shop', `#/instances/${instance?.id}`)).toEqual([
+    'Scale',
+    'Restart',
+    'Edit',
+    'Terminal',
+    'Migrate',
   ]);
   expect(await buttonsAt(page, '#/decisions', '#/tasks')).toEqual(['Verify', 'Apply a file']);
   const dialog = await openDialog(page, 'Apply a file');
@@ -105,10 +109,8 @@ test('the chosen namespace limits the lists, and does not move an edited service
   await rowsWith(page, 'services', 'web.shop').waitFor({ state: 'detached' });
   expect(await namesIn('services')).toEqual(['web.lab']);
   expect(await findAccessibilityProblems(page)).toEqual([]);
-  await page.screenshot({ path: '/tmp/power-shots/admin-phone.png' }); // SHOT
   await showView(page, '#/tasks');
   expect(await namesIn('tasks')).toEqual(['backup.lab']);
-  await page.setViewportSize({ width: 1280, height: 500 }); await page.screenshot({ path: '/tmp/power-shots/admin.png' }); // SHOT
   for (const service of ['web', 'web.shop']) {
     await showView(page, `#/services/${service}`);
     const dialog = await openDialog(page, 'Edit');

@@ -1,5 +1,4 @@
 /** Applies manifests in three steps: the text, the preview of its changes, and the results. */
-
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { ApplyResult } from '../../../src/api/schemas.ts';
 import { comparableManifest } from '../../../src/cli/manifest/comparable-manifest.ts';

@@ -1,5 +1,4 @@
 /** The buttons of an instance. */
-
 import { useId, useState } from 'preact/hooks';
 import { namespaceOfId } from '../../../src/core/base/namespaces.ts';
 import type { InstanceView } from '../../../src/core/model/views.ts';

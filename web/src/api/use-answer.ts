@@ -3,6 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { NodeList } from '../../../src/api/schemas.ts';
 import { joinNodePages, readPages } from '../../../src/cli/api/pages.ts';
 import { clusterPath } from '../state/router.ts';
+import { may, user } from '../state/user.ts';
 import { request } from './client.ts';
 import { type RequestError, toRequestError } from './error.ts';
 
@@ -38,7 +39,8 @@ export function useAnswer<T>(
 
 /** The nodes of this orchestrator and of the clusters below it, page by page. */
 export function useAllNodes(everyMs: number): PolledAnswer<NodeList> {
-  return useAnswer('/v1/nodes?recursive=true', everyMs, async (path, options) =>
+  const isAllowed = may('nodes.read') || user.value?.roles.some(({ clusters }) => clusters.length);
+  return useAnswer(isAllowed ? '/v1/nodes?recursive=true' : null, everyMs, async (path, options) =>
     joinNodePages(await readPages(path, (paged) => request<NodeList>(paged, options))),
   );
 }

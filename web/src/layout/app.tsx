@@ -7,6 +7,7 @@ import { Page } from '../components/page.tsx';
 import { Empty, ErrorNotice, Loading, Notice } from '../components/states.tsx';
 import { formatAddress } from '../state/address.ts';
 import { connectionError, isLoaded } from '../state/live.ts';
+import { chooseNamespace } from '../state/namespace.ts';
 import { href, route } from '../state/router.ts';
 import { isDark, toggleTheme } from '../state/theme.ts';
 import { mayOpen, VIEWS } from '../views/views.ts';
@@ -88,12 +89,17 @@ function TopBar() {
         <Icon name="theme" />
       </button>
       {!isProxied.value && (
-        <button type="button" class="quiet" onClick={() => signOut(null)}>
+        <button type="button" class="quiet" onClick={leave}>
           Sign out
         </button>
       )}
     </header>
   );
+}
+
+function leave(): void {
+  chooseNamespace('');
+  signOut(null);
 }
 
 function Connection() {

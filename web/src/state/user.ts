@@ -3,8 +3,8 @@
  * leaves out what would be refused. The API decides.
  */
 import { signal } from '@preact/signals';
-import type { Whoami } from '../../../src/api/user-schemas.ts';
 import type { Permission } from '../../../src/core/access/permissions.ts';
+import type { Whoami } from '../../../src/core/model/whoami.ts';
 import { request } from '../api/client.ts';
 import { toRequestError } from '../api/error.ts';
 

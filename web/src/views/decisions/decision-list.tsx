@@ -1,5 +1,4 @@
 /** The newest decision records, and the check of their hashes. */
-
 import { CAUSES, policyOf } from '../../../../src/cli/texts/decisions.ts';
 import { scopeOfInstance } from '../../../../src/core/access/scopes.ts';
 import type { ChainVerdict, DecisionRecord } from '../../../../src/core/model/decisions.ts';

@@ -1,5 +1,4 @@
 /** The topologies, and the pool of free nodes from which they form clusters. */
-
 import type { PoolAnswer } from '../../../../src/api/schemas.ts';
 import { otherLabelsOf, readableAmount } from '../../../../src/cli/texts/free-nodes.ts';
 import { scopeOfName } from '../../../../src/core/access/scopes.ts';

@@ -1,5 +1,4 @@
 /** One node of this orchestrator: what it has, and what it runs. */
-
 import { isConnected } from '../../../../src/core/model/child-state.ts';
 import type { ChildView } from '../../../../src/core/model/views.ts';
 import { DrainButton } from '../../actions/drain-button.tsx';

@@ -1,5 +1,4 @@
 /** One run: the result of each part, and the output of the chosen part. */
-
 import { useState } from 'preact/hooks';
 import { formatSeconds } from '../../../../src/cli/output/age.ts';
 import { resultOf } from '../../../../src/cli/texts/runs.ts';

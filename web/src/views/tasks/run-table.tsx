@@ -1,6 +1,6 @@
 /** The newest runs of all tasks, or of one. */
-
 import { resultOf } from '../../../../src/cli/texts/runs.ts';
+import { scopeOfRun } from '../../../../src/core/access/scopes.ts';
 import type { RunView } from '../../../../src/core/model/run-view.ts';
 import type { TaskState } from '../../../../src/core/model/task.ts';
 import { useAnswer } from '../../api/use-answer.ts';
@@ -8,7 +8,7 @@ import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx
 import { ErrorNotice, Loading } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import type { HealthCondition, HealthLevel } from '../../state/health.ts';
-import { chosenNamespace } from '../../state/namespace.ts';
+import { isChosen } from '../../state/namespace.ts';
 import { href } from '../../state/router.ts';
 
 const RUNS_SHOWN = 200;
@@ -56,24 +56,22 @@ const COLUMNS: readonly TableColumn<RunView>[] = [
 type RunList = { readonly items: readonly RunView[] };
 
 export function RunTable({ task }: { readonly task?: string }) {
-  const [field, wanted] =
-    task === undefined ? ['namespace', chosenNamespace.value] : ['task', task];
-  const filter = wanted === '' ? '' : `&${field}=${encodeURIComponent(wanted)}`;
-  const newest = useAnswer<RunList>(`/v1/runs?newest=true&limit=${RUNS_SHOWN}${filter}`, RUNS_MS);
+  const ofTask = task === undefined ? '' : `&task=${encodeURIComponent(task)}`;
+  const newest = useAnswer<RunList>(`/v1/runs?newest=true&limit=${RUNS_SHOWN}${ofTask}`, RUNS_MS);
   // A cluster of the previous release refuses the query. It lists runs in alphabetical order.
   const isRefused = newest.error?.code === 'invalid_request';
   const all = useAnswer<RunList>(isRefused ? `/v1/runs?limit=${PAGE}` : null, RUNS_MS);
   const { value, error } = isRefused ? all : newest;
   if (value === null) return error ? <ErrorNotice error={error} /> : <Loading />;
   const rows = value.items
-    .filter(({ name }) => task === undefined || name === task)
+    .filter(({ id, name }) => (task === undefined ? isChosen(scopeOfRun(id)) : name === task))
     .sort((a, b) => b.createdAtMs - a.createdAtMs)
     .slice(0, RUNS_SHOWN);
   const isPartial = value.items.length === PAGE;
   return (
     <>
       <Table label="runs" rows={rows} columns={COLUMNS} keyOf={({ id }) => id} />
-      {(isPartial || rows.length === RUNS_SHOWN) && (
+      {(isPartial || value.items.length >= RUNS_SHOWN) && (
         <p class="muted">
           These are {isPartial ? 'some of the' : 'the newest'} runs. <code>tendril task get</code>{' '}
           lists all.

@@ -1,5 +1,4 @@
 /** Declared tasks, their queues, and the newest runs. */
-
 import { scopeOfName } from '../../../../src/core/access/scopes.ts';
 import type { QueueView } from '../../../../src/core/kinds/queue/schema.ts';
 import { startsOf } from '../../../../src/core/kinds/task/columns.ts';
