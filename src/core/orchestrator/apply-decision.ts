@@ -5,7 +5,7 @@
 
 import { must, unreachable } from '../base/assert.ts';
 import type { DecidedBy, DecisionCause, PlacementFacts } from '../model/decisions.ts';
-import { exceedsQuota } from '../quotas/allowed-copies.ts';
+import { exceedsQuota, releasePlace, reservePlace } from '../quotas/allowed-copies.ts';
 import {
   applyUserDecision,
   countAddition,
@@ -174,6 +174,7 @@ function stopInstance(
 ): void {
   noteStop(state, instance, decision.leaving, changes);
   leaveVolumes(state, instance, false);
+  if (decision.leaving === 'updating') reservePlace(state, instance);
   instance.leaving = decision.leaving;
   redirectUsers(state, instance);
   if (decision.leaving === 'idle') endIdle(state, instance);
@@ -259,6 +260,7 @@ function createInstance(
     return;
   }
   state.nextNumber = decision.number + 1;
+  releasePlace(service, decision.place);
   const instance: InstanceRecord = {
     id: decision.id,
     service: decision.service,

@@ -273,7 +273,7 @@ export class ChildSessions {
       link,
       isGreeting || hasNewGroup ? this.#role.orchestrators() : null,
     );
-    const abilities = { canReplace, canWithdraw };
+    const abilities = { canLimit: hasFeature(link.software, 'access'), canReplace, canWithdraw };
     const context = { session, news, isAnswer, heartbeatMs, ...abilities, cluster };
     for (const message of desiredSince(state, member, known, context))
       this.#context.emit({ type: 'sendToChild', child, message });

@@ -23,7 +23,7 @@ import type { OrchestratorState } from './state.ts';
 export function assignmentFor(
   state: OrchestratorState,
   instance: InstanceRecord,
-  { canReplace, cluster }: Pick<DesiredContext, 'canReplace' | 'cluster'>,
+  { canLimit, canReplace, cluster }: Pick<DesiredContext, 'canLimit' | 'canReplace' | 'cluster'>,
 ): SentAssignment {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
   const { toCluster, toNode } = sentSpecsOf(state.specOf(instance), cluster, state.name);
@@ -31,12 +31,13 @@ export function assignmentFor(
   const spec = isCluster ? toCluster : toNode;
   const old = state.instances.get(instance.replaces ?? '');
   const isReplacedThere = instance.avoid === null && old?.child === instance.child;
+  const isLimited = isCluster && canLimit && hasLimitedCopies(state, service);
   const assignment = {
     id: instance.id,
     service: service.service,
     spec: isCluster ? specForCluster(instance, spec) : spec,
     ...(isCluster && canReplace && old && isReplacedThere ? { replaces: old.id } : {}),
-    ...(isCluster && hasLimitedCopies(state, service) && { allowedCopies: instance.share ?? 1 }),
+    ...(isLimited && { allowedCopies: instance.share ?? 1 }),
     ...(instance.migration && { migration: instance.migration }),
   };
   const { restartedAt: restart = Number.POSITIVE_INFINITY } = service;
@@ -91,6 +92,8 @@ interface DesiredContext {
   readonly canWithdraw: boolean;
   /** Whether the child knows `Assignment.replaces`. */
   readonly canReplace: boolean;
+  /** Whether all replicas of the child know `Assignment.allowedCopies`. */
+  readonly canLimit: boolean;
   /** What services may know of this orchestrator. */
   readonly cluster: PlaceValues;
 }

@@ -13,7 +13,7 @@ import type { Summary } from '../model/summary.ts';
 import { nameOfVariant } from '../model/variant-schema.ts';
 import { explainPermanently } from '../placement/explain.ts';
 import type { Candidate } from '../placement/requirement.ts';
-import { adjustAllowedCopies, countFreeCopies } from '../quotas/allowed-copies.ts';
+import { adjustAllowedCopies, countFreeCopies, isReserved } from '../quotas/allowed-copies.ts';
 import { mayHaveWork } from './children.ts';
 import type { PlacementDemand } from './demands.ts';
 import type { ChildState } from './records.ts';
@@ -95,9 +95,10 @@ export function matchPlaces(plan: ServicePlan): void {
     if (!plan.mayPlaceMore) return;
     if (need !== 'open' || covered.has(place)) continue;
     const lost = place === OWN_NODES ? plan.lostWithoutSuccessor() : null;
-    if (lost === null && free === 0) waiting.push(place);
+    const isNew = lost === null && !isReserved(plan.service, place);
+    if (isNew && free === 0) waiting.push(place);
     else plan.create(lost, { place });
-    if (lost === null && free > 0) free -= 1;
+    if (isNew && free > 0) free -= 1;
   }
   plan.context.waitForQuota(waiting);
   adjustAllowedCopies(plan, free);

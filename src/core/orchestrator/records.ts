@@ -67,6 +67,8 @@ export interface ServiceRecord {
   replaces?: string | undefined;
   /** For a service of the parent: see `SentAssignment.allowedCopies`. */
   allowedCopies?: number | undefined;
+  /** Places whose instance an update has stopped first. They keep their part of the quota. */
+  reservedPlaces?: readonly string[] | undefined;
   /** For a service of the parent: the last restart in its assignment. */
   parentRestart?: number | undefined;
   /** For a service of the parent: its part in a live migration that the parent has decided. */

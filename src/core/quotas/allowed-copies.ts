@@ -18,6 +18,7 @@ import type { ViewContext } from '../orchestrator/views.ts';
 import {
   countCopies,
   countedInstances,
+  countReserved,
   predecessorOf,
   quotaOf,
   useOf,
@@ -46,13 +47,34 @@ export function countFreeCopies(state: OrchestratorState, service: ServiceRecord
 export function exceedsQuota(state: OrchestratorState, decision: Decision): boolean {
   if (decision.do === 'create') {
     const service = state.services.get(decision.service);
-    return !!service && !predecessorOf(state, decision) && countFreeCopies(state, service) < 1;
+    if (!service || predecessorOf(state, decision) || isReserved(service, decision.place))
+      return false;
+    return countFreeCopies(state, service) < 1;
   }
   if (decision.do !== 'setShare' || decision.isReported) return false;
   const instance = state.instances.get(decision.instance);
   if (!instance || predecessorOf(state, instance)) return false;
   const service = must(state.services.get(instance.service), 'a service');
   return (decision.share ?? 0) - mostCopiesOf(instance) > countFreeCopies(state, service);
+}
+
+export function isReserved({ reservedPlaces }: ServiceRecord, place: string | undefined): boolean {
+  return place !== undefined && reservedPlaces?.includes(place) === true;
+}
+
+/** QU2: an instance that an update stops first has to get its successor, also above the quota. */
+export function reservePlace(state: OrchestratorState, instance: InstanceRecord): void {
+  const service = must(state.services.get(instance.service), 'a service');
+  const place = instance.place ?? instance.child;
+  if (place === null || !hasLimitedCopies(state, service) || isReserved(service, place)) return;
+  if (state.successorOf(instance.id) || predecessorOf(state, instance)) return;
+  service.reservedPlaces = [...(service.reservedPlaces ?? []), place];
+}
+
+export function releasePlace(service: ServiceRecord, place: string | undefined): void {
+  if (!isReserved(service, place)) return;
+  const others = service.reservedPlaces?.filter((one) => one !== place);
+  service.reservedPlaces = others?.length ? others : undefined;
 }
 
 /** Gives each cluster the copies that it wants, as long as some are `free`. */
@@ -95,10 +117,11 @@ export function copiesOf(
   const reported = (instance: InstanceRecord) => observations.reportOf(instance)?.copies;
   const presentOf = (one: InstanceRecord) =>
     Math.max(mostCopiesOf(one), reported(one)?.present ?? 0);
+  const reserved = countReserved(state, service);
   const waiting = refusals.get(waitingPlacesKey(service.key))?.length ?? 0;
   return {
-    present: sum(presentOf),
-    wanted: waiting + sum((one) => Math.max(presentOf(one), reported(one)?.wanted ?? 0)),
+    present: reserved + sum(presentOf),
+    wanted: reserved + waiting + sum((one) => Math.max(presentOf(one), reported(one)?.wanted ?? 0)),
   };
 }
 

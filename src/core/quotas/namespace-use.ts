@@ -22,7 +22,7 @@ import { exceededResources, formatQuotaAmount, type Quota, type QuotaUse } from 
 import type { ServiceSpec } from '../model/service.ts';
 import { clustersOf, type TopologySpec } from '../model/topology.ts';
 import { isOpen } from '../orchestrator/formation-records.ts';
-import { isForEachPlace } from '../orchestrator/places.ts';
+import { isForEachPlace, OWN_NODES } from '../orchestrator/places.ts';
 import type { InstanceRecord, ResourceRecord, ServiceRecord } from '../orchestrator/records.ts';
 import { mostCopiesOf } from '../orchestrator/shares.ts';
 import type { OrchestratorState } from '../orchestrator/state.ts';
@@ -115,8 +115,16 @@ export function specsThatMayRun(state: OrchestratorState, service: ServiceRecord
 }
 
 /** An instance on a cluster counts with the copies that the cluster may run. */
-export function countCopies(state: OrchestratorState, { key }: ServiceRecord): number {
-  return countedInstances(state, key).reduce((sum, instance) => sum + mostCopiesOf(instance), 0);
+export function countCopies(state: OrchestratorState, service: ServiceRecord): number {
+  const instances = countedInstances(state, service.key);
+  return instances.reduce((sum, one) => sum + mostCopiesOf(one), countReserved(state, service));
+}
+
+export function countReserved(
+  state: OrchestratorState,
+  { reservedPlaces = [] }: ServiceRecord,
+): number {
+  return reservedPlaces.filter((place) => place === OWN_NODES || state.children.has(place)).length;
 }
 
 /** Of an instance and its successor, the old one counts until it is stopped. */

@@ -4,6 +4,7 @@ import { limits } from '../base/limits.ts';
 import { namespaceKind } from '../kinds/namespace/kind.ts';
 import { namespaceSchema } from '../kinds/namespace/schema.ts';
 import { scalingPolicySchema } from '../kinds/scaling-policy/schema.ts';
+import { withFeatures } from '../model/features.ts';
 import type { ClientRequest } from '../model/requests.ts';
 import { taskSpecSchema, workOf } from '../model/task.ts';
 import { topologySpecSchema } from '../model/topology.ts';
@@ -147,6 +148,38 @@ describe('instances for each node', () => {
     site.setQuota({ instances: 3 });
     site.obey('n3');
     expect([site.on('n3').length, site.reasonOf(WEB)]).toEqual([1, '']);
+  });
+
+  it.each([{ order: 'stop-first' }, { strategy: 'recreate' }])(
+    'return after an update with %j, also above the quota (QU2)',
+    (update) => {
+      const nodes = ['n1', 'n2', 'n3'];
+      const site = new QuotaSite({ instances: 2 }, 'n2', 'n3');
+      site.request(perNode);
+      site.node('n1');
+      site.setQuota({ instances: 1 });
+      site.obey(...nodes);
+      site.request(web({ replicas: 'per-node', command: ['new'], update }, WEB));
+      for (let round = 0; round < 6; round++) {
+        site.obey(...nodes);
+        site.pass(6_000, ...nodes);
+      }
+      const instances = [...site.core.state.instances.values()];
+      expect(instances.map(({ child, generation }) => [child, generation]).sort()).toEqual([
+        ['n2', 2],
+        ['n3', 2],
+      ]);
+      expect(site.use.instances).toBe(2);
+    },
+  );
+
+  it('are not limited in a cluster with a replica that would ignore the limit', () => {
+    const site = new QuotaSite();
+    site.request(resource('Namespace', 'default', { quota: { instances: 2 } }));
+    site.software = withFeatures('old', ['places']);
+    site.cluster('east', ['a']);
+    site.request(web({ replicas: 'per-node' }));
+    expect([site.on('east').length, site.allowedAt('east')]).toEqual([1, undefined]);
   });
 
   it('of two services do not take the same room in one round (QU1)', () => {
