@@ -133,7 +133,7 @@ test('a flood of refused requests writes nothing, and starves neither users nor 
   expect(site.root.log.length - linesBefore).toBeLessThan(10);
 });
 
-test('the audit trail names the user, the address and the parent, also for exec', async () => {
+test('the audit trail names the user, the address and the parent, also for exec and upgrades', async () => {
   await site.apply('root', 'web.lab');
   await site.running('root', 'web.lab', 1, WAIT_MS);
   await cli('--token', bob, '-n', 'lab', 'exec', 'web', '--', 'echo', 'hunter2');
@@ -150,6 +150,14 @@ test('the audit trail names the user, the address and the parent, also for exec'
     sender: { address: '127.0.0.1', token: expect.any(String) },
     changes: [{ field: 'program', after: 'echo' }],
   });
+  // The node has no such package, so it stays as it is.
+  const order = {
+    step: 'restart',
+    version: '9.0.0',
+    package: { sha256: 'a'.repeat(64), bytes: 1 },
+  };
+  await request('/v1/upgrades/east-1', { method: 'POST', body: JSON.stringify(order) }, 'east');
+  expect(await records('action=upgrade', 'east')).toMatchObject([{ subject: 'node/east-1' }]);
   await cli('node', 'cordon', 'east/east-2');
   expect(await records('action=cordon', 'east')).toMatchObject([
     { subject: 'node/east-2', sender: { address: '127.0.0.1', parents: ['root'] } },
