@@ -62,7 +62,7 @@ import {
 import { accept } from './accept.ts';
 import { BlobClient } from './blob-client.ts';
 import { ObjectClient } from './object-client.ts';
-import { joinNodePages, type ListPage, readPages } from './pages.ts';
+import { joinNodePages, joinPages, type ListPage, type NamedItem, readPages } from './pages.ts';
 import { RunClient } from './run-client.ts';
 import { readServerSentEvents } from './sse.ts';
 import type { ApiTransport, StreamOptions } from './transport.ts';
@@ -352,12 +352,11 @@ export class ApiClient {
     }
   }
 
-  async #list<Item>(
+  async #list<Item extends NamedItem>(
     schema: z.core.$ZodType<{ items: Item[] } & ListPage>,
     path: string,
   ): Promise<Item[]> {
-    const pages = await readPages(path, (paged) => this.#get(schema, paged));
-    return pages.flatMap(({ items }) => items);
+    return joinPages(await readPages(path, (paged) => this.#get(schema, paged)));
   }
 
   async #get<S extends z.core.$ZodType>(schema: S, path: string): Promise<z.output<S>> {

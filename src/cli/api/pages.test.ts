@@ -2,16 +2,17 @@ import { expect, it } from 'vitest';
 import { startApi } from '../../api/testing/api-rig.ts';
 import { ADMIN } from '../../api/testing/memory-backend.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { readPages } from './pages.ts';
+import { joinPages, readPages } from './pages.ts';
 
 it('reads all pages of a long list', async () => {
   const rig = await startApi();
   for (let at = 0; at < 1_001; at += 1) rig.backend.putInstance(`web-${at}`, 'web');
   const headers = { authorization: `Bearer ${ADMIN}` };
   const get = async (url: string) =>
-    (await rig.api.inject({ url, headers })).json<{ items: unknown[]; next?: string }>();
+    (await rig.api.inject({ url, headers })).json<{ items: { id: string }[]; next?: string }>();
   const pages = await readPages('/v1/instances?service=web', get);
   expect(pages.map(({ items }) => items.length)).toEqual([500, 500, 1]);
+  expect(joinPages(pages).map(({ id }) => id)).toEqual(rig.backend.instances().map(({ id }) => id));
   await rig.close();
 });
 

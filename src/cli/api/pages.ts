@@ -27,12 +27,25 @@ export async function readPages<Page extends ListPage>(
   return pages;
 }
 
+export type NamedItem = { readonly name: string } | { readonly id: string };
+
+/** Pages follow the alphabet, in which `web-10` comes before `web-2`. People expect the opposite. */
+export function joinPages<Item extends NamedItem>(
+  pages: readonly { readonly items: Item[] }[],
+): Item[] {
+  const items = pages.flatMap((page) => page.items);
+  if (pages.length === 1) return items;
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  const nameOf = (item: NamedItem) => ('id' in item ? item.id : item.name);
+  return items.sort((a, b) => compare(nameOf(a), nameOf(b)));
+}
+
 /** The items and the unanswered clusters of all pages. */
-export function joinNodePages<Node, Unanswered>(
+export function joinNodePages<Node extends NamedItem, Unanswered>(
   pages: readonly { readonly items: Node[]; readonly unanswered: Unanswered[] }[],
 ): { items: Node[]; unanswered: Unanswered[] } {
   return {
-    items: pages.flatMap(({ items }) => items),
+    items: joinPages(pages),
     unanswered: pages.flatMap(({ unanswered }) => unanswered),
   };
 }
