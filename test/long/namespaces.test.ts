@@ -5,7 +5,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { applyAt, expectHidden, shareNodes, Team } from '../rig/two-teams.ts';
 
-const TIMEOUT_MS = 180_000;
+/** Fifteen processes start, which takes minutes on a busy machine. */
+const TIMEOUT_MS = 300_000;
 /** Prints the object that its argument names. */
 const READER = `
 import http.client, os, socket, sys

@@ -37,6 +37,7 @@ test.for([
     { devices: ['/dev/ttyUSB0'] },
   ],
   ['the device gpu', { ...PROCESS, resources: { devices: { gpu: 1 } } }, { devices: ['gpu'] }],
+  ['actions on nodes', { ...CONTAINER, imageArchive: 'web' }, { actions: true }],
   ['the user pi', { ...PROCESS, user: 'pi' }, { users: ['pi'] }],
   ['isolation: none', { ...PROCESS, isolation: 'none' }, { unisolated: true }],
   ['the port 22', { ...PROCESS, ports: [{ hostPort: 22 }] }, { ports: [22] }],

@@ -29,7 +29,7 @@ export const HOST_PERMISSIONS = {
   actions: 'host.actions',
 } as const satisfies Record<HostAccess['kind'], Permission>;
 
-/** A task that runs on each node, or a config or a secret that nodes get as files. */
+/** A task on each node, a config or a secret that nodes get as files, or an image archive. */
 export const NODE_ACTION: HostAccess = { kind: 'actions', target: '' };
 
 /** Users trust the ports below, because on Linux only root can open them. */
@@ -101,6 +101,8 @@ function accessOfRuntime(spec: PlainSpec): HostAccess[] {
     ...devices.map(({ readOnly, source }) => pathAccess('devices', source, readOnly)),
     ...listOf('capabilities', (capabilities?.add ?? []).map(withoutPrefix)),
     ...listOf('hostNetwork', hostNetwork ? [''] : []),
+    // An archive names its images itself, so it can replace those of other teams on the node.
+    ...(spec.imageArchive === undefined ? [] : [NODE_ACTION]),
   ];
 }
 
