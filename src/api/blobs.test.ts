@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { MemoryBlobStore } from '../adapters/memory/blob-store.ts';
 import { systemClock } from '../adapters/system-clock/clock.ts';
-import { ProgramObjects } from '../core/artifacts/program-objects.ts';
+import { ProgramObjects } from '../core/access/program-objects.ts';
 import type { ChildKind } from '../core/model/membership.ts';
 import { BlobCache } from '../drivers/blob-cache.ts';
 import { type ApiRig, begin, call, readText, response, startApi } from './testing/api-rig.ts';

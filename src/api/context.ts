@@ -12,7 +12,7 @@ import type {
 import type { ZodTypeProvider } from 'fastify-type-provider-zod';
 import type { Permission } from '../core/access/permissions.ts';
 import type { Principal } from '../core/access/principal.ts';
-import type { ProgramObjects } from '../core/artifacts/program-objects.ts';
+import type { ProgramObjects } from '../core/access/program-objects.ts';
 import type { FairQueue } from '../core/base/fair-queue.ts';
 import type { limits } from '../core/base/limits.ts';
 import type { BlobReference, FolderFile } from '../core/model/artifact.ts';

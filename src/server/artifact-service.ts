@@ -8,7 +8,7 @@ import { download } from '../adapters/tls/download.ts';
 import type { BlobService } from '../api/context.ts';
 import { Condition } from '../async/condition.ts';
 import { SerialQueue } from '../async/serial-queue.ts';
-import { keyAtParent, type ProgramObjects } from '../core/artifacts/program-objects.ts';
+import { keyAtParent, type ProgramObjects } from '../core/access/program-objects.ts';
 import { limits } from '../core/base/limits.ts';
 import type { BlobReference, FolderFile } from '../core/model/artifact.ts';
 import { tolerant } from '../core/model/compatibility.ts';

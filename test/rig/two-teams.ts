@@ -107,10 +107,7 @@ export async function applyAt(
   return error?.message ?? effect;
 }
 
-/**
- * Both teams declare the same names on the same nodes. `nodes`: where the servers run, and where the
- * clients run.
- */
+/** Both teams declare the same names. `nodes`: where these services run. */
 export async function shareNodes(
   teams: readonly Team[],
   nodes: { readonly db: string; readonly web: string },

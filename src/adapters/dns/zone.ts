@@ -81,7 +81,7 @@ export class DnsZone {
     return recordsOf ? this.#forUser(service, user, recordsOf) : this.#found([]);
   }
 
-  /** The last two labels name a service of a namespace, or else the last one a service of `default`. */
+  /** The last two labels name the service. In `default`, the last one does. */
   #findService(labels: readonly string[]): { readonly service: string; readonly below: string } {
     const full = fullName(labels.slice(-2).join('.'), DEFAULT_NAMESPACE);
     const isFull =

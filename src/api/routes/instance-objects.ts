@@ -3,7 +3,7 @@
  * An instance has only the objects that its spec names.
  */
 import type { FastifyRequest } from 'fastify';
-import type { ProgramObjects } from '../../core/artifacts/program-objects.ts';
+import type { ProgramObjects } from '../../core/access/program-objects.ts';
 import { blobOf } from '../../core/model/artifact.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type ObjectView, objectViewSchema } from '../../core/model/object.ts';

@@ -1,7 +1,7 @@
 /**
  * The fields of specs that name other resources. Users write these names relative to the namespace
- * of their resource, and views show them so. The log has full names. references.test.ts finds fields
- * that are missing here.
+ * of their resource, and views show them so. The log has full names. references.test.ts finds
+ * fields that are missing here.
  *
  *  NS1. A name in a spec means another namespace only if it says so.
  *  NS2. Only services, artifacts and objects can be named from another namespace.

@@ -1,4 +1,4 @@
-/** What a service or a task may use of other namespaces (NS4), and what two namespaces cannot both have. */
+/** What a spec may use of other namespaces (NS4), and which ports these have published. */
 import { namespaceOf, namespaceOfKey, relativeKey } from '../base/namespaces.ts';
 import { foreignReferences } from '../kinds/references.ts';
 import type { ServiceSpec } from '../model/service.ts';

@@ -1,7 +1,7 @@
 /** Which objects an instance or a task of a child may read and write (Z6 in ADR 0030). */
 
+import { ProgramObjects } from '../access/program-objects.ts';
 import { scopeOfInstance, scopeOfRun } from '../access/scopes.ts';
-import { ProgramObjects } from '../artifacts/program-objects.ts';
 import { CodedError } from '../model/errors.ts';
 import type { OrchestratorState } from './state.ts';
 

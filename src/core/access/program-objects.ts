@@ -4,7 +4,7 @@
  * A program of the parent keeps what it writes at its cluster, under `shop.1:KEY`. So its objects
  * never mix with those of the cluster's own `shop`. Only `default` is the same on all levels.
  */
-import type { Scope } from '../access/principal.ts';
+
 import { splitLevel } from '../base/ids.ts';
 import {
   DEFAULT_NAMESPACE,
@@ -15,6 +15,7 @@ import {
 } from '../base/namespaces.ts';
 import { isAllowed, type ObjectUse, type ObjectView } from '../model/object.ts';
 import { mayUse } from '../model/sharing.ts';
+import type { Scope } from './principal.ts';
 
 export class ProgramObjects {
   readonly #uses: readonly ObjectUse[];
