@@ -32,12 +32,20 @@ export interface BenchContext {
   readonly sites: number;
   /** The most nodes in `scale`. */
   readonly nodes: number;
+  /** Number of workers in `fleet`. */
+  readonly workers: number;
+  /** Number of instances that `peers` starts at once. */
+  readonly instances: number;
+  /** The program of Nomad, for `peers`. */
+  readonly nomad: string | undefined;
   /** Saves a plot as `NAME.svg`. The results page shows it below the table. */
   readonly savePlot: (name: string, title: string, svg: string) => void;
 }
 
 export interface Bench {
   readonly run: (context: BenchContext) => Promise<readonly Figure[]>;
+  /** Called after `--record` has saved the figures. */
+  readonly onRecorded?: () => void;
 }
 
 export interface FigureDescription {

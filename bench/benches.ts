@@ -25,6 +25,16 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./deploy.ts')).deploy,
   },
   {
+    name: 'fleet',
+    summary: '250 real workers: joining, idle cost, 2,000 instances, the loss of a tenth of them',
+    load: async () => (await import('./fleet/fleet.ts')).fleet,
+  },
+  {
+    name: 'peers',
+    summary: 'the same work on Tendril, Docker Swarm and Nomad: starts, failures, idle memory',
+    load: async () => (await import('./peers/peers.ts')).peers,
+  },
+  {
     name: 'updates',
     summary:
       'failed requests during updates, and the time to update containers; Swarm for comparison',

@@ -14,6 +14,9 @@ npm run bench -- NAME [NAME ...]         run them; "all" runs every benchmark
   --replicas N     replicas of the orchestrator with 1 to 30 workers in footprint (default 1)
   --sites N        sites in upgrade (default 20, which need about 6 GB of memory)
   --nodes N        the most nodes in scale (default 100000, which need about 3 GB of memory)
+  --workers N      workers in fleet (default 250, which need about 12 GB of memory)
+  --instances N    instances that peers starts at once (default 300)
+  --nomad PATH     the program of Nomad; peers measures it too
 `;
 
 async function main(): Promise<number> {
@@ -26,6 +29,9 @@ async function main(): Promise<number> {
       replicas: { type: 'string', default: '1' },
       nodes: { type: 'string', default: '100000' },
       sites: { type: 'string', default: '20' },
+      workers: { type: 'string', default: '250' },
+      instances: { type: 'string', default: '300' },
+      nomad: { type: 'string' },
     },
   });
   const idleMinutes = Number(values.minutes);
@@ -33,10 +39,10 @@ async function main(): Promise<number> {
   const replicas = Number(values.replicas);
   if (![1, 2, 3, 4, 5, 6, 7].includes(replicas))
     throw new Error('--replicas: expected a number from 1 to 7');
-  const sites = Number(values.sites);
-  if (!Number.isInteger(sites) || sites < 1) throw new Error('--sites: expected a whole number');
-  const nodes = Number(values.nodes);
-  if (!(nodes >= 1_000)) throw new Error('--nodes: expected a number of at least 1000');
+  const sites = parseCount('sites', values.sites, 1);
+  const workers = parseCount('workers', values.workers, 2);
+  const instances = parseCount('instances', values.instances, 2);
+  const nodes = parseCount('nodes', values.nodes, 1_000);
   if (positionals.length === 0) {
     const width = Math.max(...benches.map(({ name }) => name.length));
     for (const { name, summary } of benches)
@@ -54,12 +60,25 @@ async function main(): Promise<number> {
       logProgress(`${title}: ${writePlot(file, svg, values.record)}`);
       plots.push({ file, title });
     };
-    const figures = await bench.run({ logProgress, idleMinutes, replicas, nodes, sites, savePlot });
+    const figures = await bench.run({
+      ...{ logProgress, idleMinutes, replicas, sites, savePlot },
+      ...{ nodes, workers, instances, nomad: values.nomad },
+    });
     const report = { ...header, figures, plots };
-    if (values.record) saveReport(report);
+    if (values.record) {
+      saveReport(report);
+      bench.onRecorded?.();
+    }
     process.stdout.write(values.json ? `${JSON.stringify(report)}\n` : `${formatTable(report)}\n`);
   }
   return 0;
+}
+
+function parseCount(option: string, text: string, lowest: number): number {
+  const count = Number(text);
+  if (!Number.isInteger(count) || count < lowest)
+    throw new Error(`--${option}: expected a whole number of at least ${lowest}`);
+  return count;
 }
 
 function selectBenches(names: readonly string[]): readonly BenchEntry[] {

@@ -1,6 +1,6 @@
 /** Formats the results of a benchmark as JSON, as a table, and as a page with all saved results. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg, release, totalmem } from 'node:os';
 import { join } from 'node:path';
 import type { Figure } from './bench.ts';
@@ -84,6 +84,12 @@ export function saveReport(report: BenchReport): void {
     // The files were written by this function.
     .map((name) => JSON.parse(readFileSync(join(RESULTS, name), 'utf8')) as BenchReport);
   writeFileSync(join(RESULTS, 'README.md'), formatPage(reports));
+}
+
+/** Null if the benchmark has not been recorded. */
+export function readReport(bench: string): BenchReport | null {
+  const path = join(RESULTS, `${bench}.json`);
+  return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as BenchReport) : null;
 }
 
 function formatPage(reports: readonly BenchReport[]): string {

@@ -51,8 +51,8 @@ export class SwarmApi {
     this.#command = command;
   }
 
-  async createService(name: string): Promise<void> {
-    await this.#call('POST', '/services/create', this.#spec(name, 1));
+  async createService(name: string, replicas = 1): Promise<void> {
+    await this.#call('POST', '/services/create', this.#spec(name, replicas));
   }
 
   async scale(name: string, replicas: number): Promise<void> {

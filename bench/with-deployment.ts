@@ -6,7 +6,7 @@ import {
 } from '../test/rig/deployment.ts';
 
 /** With a CA bundle or Node options, each process would need more memory and start later. */
-const CLEARED_VARIABLES: NodeJS.ProcessEnv = {
+export const CLEARED_VARIABLES: NodeJS.ProcessEnv = {
   NODE_OPTIONS: undefined,
   NODE_EXTRA_CA_CERTS: undefined,
   DOCKER_HOST: undefined,

@@ -1,11 +1,16 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { figure, meanFigure, p95 } from '../bench/bench.ts';
 import { benches } from '../bench/benches.ts';
 import { computeDecisionTimes } from '../bench/group/phases.ts';
 import type { TraceEvent } from '../bench/group/trace.ts';
+import { withComparison } from '../bench/peers/comparison.ts';
 import { exponentOfGrowth } from '../bench/plot/growth.ts';
 import { scaleOf } from '../bench/plot/scale.ts';
 import { decodePut, encodePut } from '../bench/put/put-message.ts';
+import { readReport } from '../bench/report.ts';
+import { REPOSITORY } from '../bench/repository.ts';
 
 describe('the figures of a benchmark', () => {
   it('are medians with their spread', () => {
@@ -39,6 +44,32 @@ describe('the figures of a benchmark', () => {
 
   it('belong to benchmarks with unique names', () => {
     expect(new Set(benches.map(({ name }) => name)).size).toBe(benches.length);
+  });
+});
+
+describe('the comparison in README.md', () => {
+  const readme = readFileSync(join(REPOSITORY, 'README.md'), 'utf8');
+
+  it('is what bench peers has recorded', () => {
+    expect(readme).toBe(withComparison(readme, readReport('peers')));
+  });
+
+  it('has a column for each system, with its version, and names date and machine', () => {
+    const figures = [
+      figure({ name: 'start one: A', unit: 'ms', comparison: 'A 1.0' }, [12]),
+      figure({ name: 'start one: B', unit: 'ms', comparison: 'B 2.0' }, [34]),
+    ];
+    const header = { bench: 'peers', commit: 'abc', machine: '2 cores', loadBefore: 0 };
+    expect(withComparison(readme, { ...header, date: '2001-02-03 04:05', figures })).toContain(
+      [
+        '|  | A | B |',
+        '| --- | --- | --- |',
+        '| version | A 1.0 | B 2.0 |',
+        '| start one | 12 ms | 34 ms |',
+        '',
+        'Measured on 2001-02-03 04:05 UTC, at commit abc: 2 cores.',
+      ].join('\n'),
+    );
   });
 });
 

@@ -12,6 +12,7 @@ export const programs: Readonly<Record<string, () => Promise<() => void>>> = {
   'probe-reader': async () => (await import('../load/probe-reader.ts')).runProbeReader,
   'put-probe': async () => (await import('../load/put-probe.ts')).runPutProbe,
   'idle-nodes': async () => (await import('../load/idle-nodes.ts')).runIdleNodes,
+  'bare-loop': async () => (await import('../fleet/bare-loop.ts')).runBareLoop,
   'gossip-member': async () => (await import('../gossip/member.ts')).runGossipMember,
   user: async () => (await import('../users/user.ts')).runUser,
 };

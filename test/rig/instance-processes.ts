@@ -4,6 +4,7 @@
  * more time than what the test is about.
  */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { Cgroups, removeCgroups } from '../../src/adapters/native/cgroup.ts';
 
 export interface InstanceProcess {
   readonly pid: number;
@@ -34,6 +35,12 @@ export function instanceProcesses(nodeIds: ReadonlySet<string>): InstanceProcess
     }
     if (isComplete || search === SEARCHES_MAX) return found.sort((a, b) => a.pid - b.pid);
   }
+}
+
+/** Removes the control groups of processes that a killed node has left. They have to be empty. */
+export function removeInstanceGroups(nodeId: string): void {
+  for (const group of Cgroups.detect(`tendril-${nodeId}-process`).leftovers(new Set()))
+    removeCgroups([group]);
 }
 
 /** null when the process has ended, or is a thread of the kernel. */

@@ -114,6 +114,11 @@ export class Network {
     await this.#runAt(name, 'nft', `table ip router { chain out { ${chain} }; }`);
   }
 
+  /** The file of the host's network namespace. */
+  pathOf(name: string): string {
+    return `/run/netns/${this.#space(name)}`;
+  }
+
   /** The host drops all packets from this address, until the result is called. */
   async dropFrom(name: string, address: string): Promise<() => Promise<void>> {
     const chain = `type filter hook input priority 0; ip saddr ${address} drop;`;

@@ -15,6 +15,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { chance, integerBetween, Prng, pick, type Random } from '../../src/core/base/prng.ts';
 import { Deployment } from '../rig/deployment.ts';
+import { removeInstanceGroups } from '../rig/instance-processes.ts';
 import { chooseFault, healFault, injectFault } from './faults.ts';
 import { SAMPLES_MIN } from './growth.ts';
 import { SoakSamples } from './samples.ts';
@@ -53,6 +54,7 @@ export async function soak(init: SoakInit): Promise<void> {
   } finally {
     saveLogs(site, directory);
     await site.abandon();
+    for (const { uid } of site.processes.values()) if (uid !== null) removeInstanceGroups(uid);
   }
 }
 

@@ -1,0 +1,20 @@
+/** An orchestrator under test: a manager that also runs work, and a worker. */
+import type { PeerMachine } from './machine.ts';
+
+export interface PeerMachines {
+  readonly manager: PeerMachine;
+  readonly worker: PeerMachine;
+}
+
+export interface PeerSystem {
+  /** With the container engine, if it has one. */
+  readonly version: string;
+  /** Resolves when the API has accepted the service. Its instances spread over both machines. */
+  readonly create: (name: string, command: readonly string[], replicas: number) => Promise<void>;
+  readonly remove: (name: string) => Promise<void>;
+}
+
+/** Adds an action for the end, when both machines are off. The last one runs first. */
+export type AddCleanup = (cleanup: () => Promise<unknown>) => void;
+
+export type StartPeerSystem = (machines: PeerMachines, atEnd: AddCleanup) => Promise<PeerSystem>;
