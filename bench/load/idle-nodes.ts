@@ -5,7 +5,7 @@
 import { MqttUplink } from '../../src/adapters/mqtt/uplink.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { makeKey } from '../../src/adapters/tls/certificate-request.ts';
-import { dialOptions } from '../../src/adapters/tls/dial.ts';
+import { type ChildIdentity, dialOptions } from '../../src/adapters/tls/dial.ts';
 import { joinParent } from '../../src/adapters/tls/join-client.ts';
 import { Addresses } from '../../src/core/base/addresses.ts';
 import { Prng } from '../../src/core/base/prng.ts';
@@ -29,22 +29,35 @@ export function runIdleNodes(): void {
 
 /** One after the other, so that a busy machine does not let their handshakes time out. */
 async function joinAll({ names, token, url }: IdleNodesLoad): Promise<void> {
-  for (const name of names) await join(name, token, url);
+  for (const name of names) await connectIdleNode(name, url, await joinIdleNode(name, token, url));
 }
 
-async function join(name: string, token: string, url: string): Promise<void> {
+export async function joinIdleNode(
+  name: string,
+  token: string,
+  url: string,
+): Promise<ChildIdentity> {
   const keyPem = await makeKey();
   const nowMs = Date.now();
-  const identity = await joinParent({ url, token, name, kind: 'node', keyPem, nowMs });
+  return { ...(await joinParent({ url, token, name, kind: 'node', keyPem, nowMs })), keyPem };
+}
+
+/** Resolves with its link when the orchestrator has answered its hello. */
+export async function connectIdleNode(
+  name: string,
+  url: string,
+  identity: ChildIdentity,
+): Promise<MqttUplink> {
   const uplink = new MqttUplink(
     { clock: systemClock, warn: (problem) => process.stderr.write(`${name}: ${problem}\n`) },
     {
       addresses: new Addresses({ configured: url, random: new Prng(1) }),
       name,
-      tls: () => dialOptions({ ...identity, keyPem }),
+      tls: () => dialOptions(identity),
     },
   );
   await new IdleNode(name, uplink).connect();
+  return uplink;
 }
 
 class IdleNode {

@@ -27,6 +27,8 @@ export interface HttpsCall {
   readonly body?: unknown;
   /** From the start of the connection to the end of the answer. Default: 10 s. */
   readonly timeoutMs?: number | undefined;
+  /** Replaces `timeoutMs` once TCP has connected: the address is right, but the server is busy. */
+  readonly connectedTimeoutMs?: number | undefined;
 }
 
 const CALL_TIMEOUT_MS = 10_000;
@@ -68,18 +70,27 @@ export function call(request: HttpsCall): Promise<unknown> {
     },
   };
   return new Promise((resolve, reject) => {
-    const timeoutMs = request.timeoutMs ?? CALL_TIMEOUT_MS;
     const outgoing = httpsRequest(options, (response) => {
       readAnswer(response, url.host).then(resolve, (error: unknown) => {
         outgoing.destroy();
         reject(asCoded(error, url.host));
       });
     });
-    const timer = setTimeout(() => {
-      outgoing.destroy(
-        new CodedError('unreachable', `${url.host} did not answer within ${timeoutMs / 1000} s`),
+    const giveUpAfter = (ms: number) =>
+      setTimeout(() => {
+        outgoing.destroy(
+          new CodedError('unreachable', `${url.host} did not answer within ${ms / 1000} s`),
+        );
+      }, ms);
+    let timer = giveUpAfter(request.timeoutMs ?? CALL_TIMEOUT_MS);
+    const { connectedTimeoutMs } = request;
+    if (connectedTimeoutMs !== undefined)
+      outgoing.once('socket', (socket) =>
+        socket.once('connect', () => {
+          clearTimeout(timer);
+          timer = giveUpAfter(connectedTimeoutMs);
+        }),
       );
-    }, timeoutMs);
     outgoing.once('close', () => clearTimeout(timer));
     outgoing.on('error', (error) => reject(asCoded(error, url.host)));
     outgoing.end(body);

@@ -1,5 +1,5 @@
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TlsSite } from '../../../test/rig/tls-site.ts';
 import type { TokenRecord } from '../../core/model/membership.ts';
@@ -275,11 +275,13 @@ describe('calls', () => {
     });
     expect(() => ask('ftp://x')).toThrow(expect.objectContaining({ code: 'invalid_request' }));
 
-    const silent = createServer().on('connection', () => undefined);
+    const silent = createTcpServer((socket) => socket.on('error', () => undefined).resume());
     await new Promise<void>((resolve) => void silent.listen(0, '127.0.0.1', resolve));
     const silentUrl = `https://127.0.0.1:${(silent.address() as AddressInfo).port}`;
     await expect(ask(silentUrl, 200)).rejects.toMatchObject({ code: 'unreachable' });
-    silent.closeAllConnections();
+    await expect(
+      call({ url: silentUrl, method: 'GET', path: '/', trust: null, connectedTimeoutMs: 50 }),
+    ).rejects.toThrow('did not answer within 0.05 s');
     await new Promise((resolve) => silent.close(resolve));
   });
 

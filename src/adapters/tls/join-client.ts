@@ -32,6 +32,11 @@ const JOIN_PAUSE_MS = 500;
 /** The pauses between these take about a minute together. */
 const DROPPED_TRIES = 12;
 const DROPPED_PAUSE_MS_MAX = 16_000;
+/**
+ * In a storm of joins, connections wait until the orchestrator accepts them. If their nodes gave up
+ * sooner, it would spend all its time on handshakes with nodes that have left.
+ */
+const QUEUED_TIMEOUT_MS = 120_000;
 
 export interface JoinInput {
   /** `https://host:7443` */
@@ -65,13 +70,16 @@ export async function joinParent(input: JoinInput): Promise<JoinResponse> {
     csrPem: makeCertificateRequest(keyPem, name),
     nowMs,
   };
-  const answer = await callPatiently({
-    url,
-    method: 'POST',
-    path: '/v1/join',
-    trust: { caPem },
-    body,
-  });
+  const answer = await callPatiently(
+    {
+      url,
+      method: 'POST',
+      path: '/v1/join',
+      trust: { caPem },
+      body,
+    },
+    body.token,
+  );
   const response = readAnswer(joinResponseSchema, answer);
   checkIssued({ caPem, keyPem, certificatePem: response.certificatePem }, name, kind);
   return { ...response, caPem };
@@ -91,13 +99,16 @@ export async function joinGroup({
     token: request.token.trim(),
     csrPem: makeCertificateRequest(keyPem, request.name),
   };
-  const answer = await callPatiently({
-    url: at,
-    method: 'POST',
-    path: '/v1/replicas/join',
-    trust: { caPem },
-    body,
-  });
+  const answer = await callPatiently(
+    {
+      url: at,
+      method: 'POST',
+      path: '/v1/replicas/join',
+      trust: { caPem },
+      body,
+    },
+    body.token,
+  );
   const response = readAnswer(replicaJoinResponseSchema, answer);
   checkIssued({ caPem, keyPem, certificatePem: response.nodeCertificatePem }, request.name, 'node');
   if (replicaOf(new X509Certificate(response.certificatePem).subjectAltName)?.id !== request.id)
@@ -111,17 +122,20 @@ export async function joinGroup({
 /**
  * Retries while the group elects a leader, and while the orchestrator drops connections because too
  * many nodes join at once. Joining twice with the same key has the same effect as joining once.
+ * A member of a formation has no token. It does not wait for a busy orchestrator here, because its
+ * formation may change meanwhile.
  */
-async function callPatiently(request: HttpsCall): Promise<unknown> {
+async function callPatiently(request: HttpsCall, token: string): Promise<unknown> {
+  const waits = token !== '';
   let [elections, drops] = [0, 0];
   for (;;) {
     try {
-      return await call(request);
+      return await call(waits ? { ...request, connectedTimeoutMs: QUEUED_TIMEOUT_MS } : request);
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
       if (LEADERLESS.includes(error.code) && ++elections < JOIN_TRIES) await delay(JOIN_PAUSE_MS);
       // A random pause, so that the dropped nodes do not return together.
-      else if (isDropped(error) && ++drops < DROPPED_TRIES)
+      else if (waits && isDropped(error) && ++drops < DROPPED_TRIES)
         await delay(Math.random() * Math.min(JOIN_PAUSE_MS * 2 ** drops, DROPPED_PAUSE_MS_MAX));
       else throw error;
     }
@@ -145,7 +159,7 @@ async function fetchAuthority(
   const expected = pin.caFingerprint ?? fingerprintIn(pin.token);
   const server = readAnswer(
     caResponseSchema,
-    await callPatiently({ url, method: 'GET', path: '/v1/ca', trust: null }),
+    await callPatiently({ url, method: 'GET', path: '/v1/ca', trust: null }, pin.token),
   );
   if (fingerprintOf(server.caPem) !== expected) throw new CodedError('wrong_ca', url);
   if (Math.abs(server.nowMs - nowMs) > CLOCK_SKEW_MAX_MS)
