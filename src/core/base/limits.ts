@@ -188,16 +188,6 @@ export const limits = {
    */
   desiredBatchLength: 1024 * 1024,
   /**
-   * Groups of similar nodes in a summary. Protects the size of reports to the parent. If there are
-   * more, similar groups are merged.
-   */
-  summaryGroups: 64,
-  /**
-   * Different amounts of free capacity in one group of a summary. Protects the size of reports to
-   * the parent. If there are more, amounts are rounded down.
-   */
-  summaryPoints: 64,
-  /**
    * Characters of the reason in the report of an instance. Protects the size of reports: a message
    * of a container engine can have several pages.
    */
@@ -209,8 +199,6 @@ export const limits = {
    * accepts only 64.
    */
   softwareLength: 256,
-  /** Names of nodes in a summary. Protects the size of reports to the parent. */
-  summaryNodes: 512,
   ...treeLimits,
   ...logLimits,
   /**

@@ -8,6 +8,18 @@ export const treeLimits = {
   /** Time for which a larger cluster collects these changes. Protects its parent and its link. */
   largeClusterReportMs: 1_000,
   /**
+   * Groups of similar nodes in a summary. Protects the size of reports to the parent. If there are
+   * more, similar groups are merged.
+   */
+  summaryGroups: 64,
+  /**
+   * Different amounts of free capacity in one group of a summary. Protects the size of reports to
+   * the parent. If there are more, amounts are rounded down.
+   */
+  summaryPoints: 64,
+  /** Names of nodes in a summary. Protects the size of reports to the parent. */
+  summaryNodes: 512,
+  /**
    * Different amounts of free capacity in all groups of a summary together. Protects the size of
    * reports to the parent. If there are more, amounts are rounded down.
    */
@@ -22,6 +34,6 @@ export const treeLimits = {
    * other children, which wait while it reads the message. About 500 instances fit.
    */
   reportPartBytes: 128 * 1024,
-  /** Time between two parts of a hello. Protects the memory of the parent, which keeps the parts. */
+  /** Time between two parts of a hello. Protects the memory of the parent, which keeps them. */
   helloPartTimeoutMs: 30_000,
 } as const;

@@ -4,8 +4,8 @@
  * core/model/messages.ts.
  *
  * Invariants:
- *  C1. The child sends only its hello until the parent has answered it. Reports contain changes, and
- *      a parent without the hello has nothing to apply them to.
+ *  C1. The child sends only its hello until the parent has answered it. Reports contain changes,
+ *      and a parent without the hello has nothing to apply them to.
  *  C2. The hello and all reports after it together give the present state of the child.
  *  C3. An update applies only to the version for which it was made. Otherwise the session is broken
  *      and the child opens the link again.
