@@ -6,9 +6,10 @@ import { presentVersion } from '../../src/core/orchestrator/versions.ts';
 import type { VirtualTree } from './virtual-tree.ts';
 
 const SERVICE = 'shop';
-const IDLE_MS = 6_000;
+/** Clusters report their readings once in this time. */
+const IDLE_MS = 3_000;
 /** Nodes report the last changes of a scenario within this time. */
-const SETTLE_MS = 3_000;
+const SETTLE_MS = 2_500;
 
 export const SCENARIOS = {
   join: joinAll,

@@ -29,6 +29,7 @@ export class VirtualTree {
   readonly nodes: VirtualNode[] = [];
   readonly root: VirtualOrchestrator;
   nowMs = 20_000 * DAY_MS;
+  readonly #nodesOf = new Map<VirtualOrchestrator, readonly VirtualNode[]>();
   readonly #random = new Prng(1);
   readonly #links: (readonly [parent: VirtualOrchestrator, child: VirtualChild])[] = [];
 
@@ -42,12 +43,14 @@ export class VirtualTree {
         latitude: 35 + 4 * ((at % regions) % 6) + 3 * this.#random.next(),
         longitude: 6 * Math.floor((at % regions) / 6) + 5 * this.#random.next(),
       };
+      const first = this.nodes.length;
       for (let number = at; number < nodes; number += clusters) {
         const init = { name: `node-${number}`, parent: cluster, position, random: this.#random };
         const node = new VirtualNode({ ...init, clockOffsetMs: this.#clockOffsetMs() }, this.nowMs);
         this.nodes.push(node);
         this.#links.push([cluster, node]);
       }
+      this.#nodesOf.set(cluster, this.nodes.slice(first));
     }
   }
 
@@ -75,11 +78,12 @@ export class VirtualTree {
 
   #tick(): void {
     this.nowMs += TICK_MS;
-    for (const node of this.nodes) node.tick(this.nowMs);
-    for (const name of ['cluster', 'region', 'root'] as const)
-      this.levels[name].measure(() => {
-        for (const member of this.members[name]) member.tick(this.nowMs);
-      });
+    const { cluster, region, root } = this.members;
+    // A cluster reads the messages of its nodes at once, so they are garbage while that is cheap.
+    for (const member of [...cluster, ...region, ...root]) {
+      for (const node of this.#nodesOf.get(member) ?? []) node.tick(this.nowMs);
+      member.level.measure(() => member.tick(this.nowMs));
+    }
   }
 
   #addOrchestrator(levelName: LevelName, name: string, parent: VirtualOrchestrator | null) {
