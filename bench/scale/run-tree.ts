@@ -35,7 +35,7 @@ export function runTree(shape: TreeShape, logProgress: (line: string) => void): 
     shape,
     scenarios: Object.fromEntries(results),
     largestMessageBytes: byLevel((name) => tree.levels[name].largestMessageBytes),
-    heapBytes: byLevel((name) => releaseLevel(tree, name)),
+    heapBytes: releaseCores(tree),
   };
 }
 
@@ -45,7 +45,7 @@ export function runCluster(nodes: number): LevelTotals & { readonly heapBytes: n
   SCENARIOS.join(tree);
   tree.pass(LONGEST_HEARTBEAT_MS);
   const { rates } = measureScenario(tree, () => tree.pass(READING_MS));
-  return { ...rates.cluster, heapBytes: releaseLevel(tree, 'cluster') };
+  return { ...rates.cluster, heapBytes: releaseCores(tree).cluster };
 }
 
 function measureScenario(tree: VirtualTree, play: (tree: VirtualTree) => void): ScenarioResult {
@@ -61,17 +61,24 @@ function measureScenario(tree: VirtualTree, play: (tree: VirtualTree) => void): 
   return { seconds, rates };
 }
 
-/** Drops the cores of a level, and returns the memory that this frees for each. */
-function releaseLevel({ members }: VirtualTree, name: LevelName): number {
-  const before = usedHeapBytes();
-  for (const member of members[name]) member.end();
-  return (before - usedHeapBytes()) / members[name].length;
+/** Drops the cores level by level, and returns the memory that this frees for one core of each. */
+function releaseCores({ members }: VirtualTree): Record<LevelName, number> {
+  let usedBytes = usedHeapBytes();
+  const release = (name: LevelName) => {
+    const before = usedBytes;
+    for (const member of members[name]) member.end();
+    usedBytes = usedHeapBytes();
+    return (before - usedBytes) / members[name].length;
+  };
+  // The largest level is first, because the first difference includes some older garbage.
+  const cluster = release('cluster');
+  return { cluster, region: release('region'), root: release('root') };
 }
 
 function usedHeapBytes(): number {
   setFlagsFromString('--expose-gc');
   const collectGarbage: () => void = runInNewContext('gc');
-  // The second run frees what the first one has found unreachable through weak references.
+  // Array buffers count as freed only after the second collection.
   collectGarbage();
   collectGarbage();
   const { arrayBuffers, heapUsed } = process.memoryUsage();
