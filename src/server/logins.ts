@@ -1,4 +1,4 @@
-/** The users who sign in with OpenID Connect. The first ID token loads the code that verifies it. */
+/** The users of OpenID Connect. The first ID token loads the code that verifies it. */
 import type { IdTokens } from '../adapters/oidc/id-tokens.ts';
 import type { OidcComponents } from '../adapters/oidc/provider-keys.ts';
 import type { Result } from '../core/base/result.ts';

@@ -1,6 +1,6 @@
 /**
- * Verifies ID tokens (OpenID Connect Core 1.0, section 3.1.3.7). A verification may have to wait for
- * the provider. So it runs when a request arrives, and later steps look up its result.
+ * Verifies ID tokens (OpenID Connect Core 1.0, section 3.1.3.7). A verification may have to wait
+ * for the provider. So it runs when a request arrives, and later steps look up its result.
  */
 import { createHash } from 'node:crypto';
 import { errors, type JWTPayload, jwtVerify } from 'jose';

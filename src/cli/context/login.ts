@@ -1,6 +1,6 @@
 /**
- * Gets ID tokens from an OpenID Connect provider: the first one by the device flow (RFC 8628), which
- * also works on a machine without a browser, and later ones by a refresh token.
+ * Gets ID tokens from an OpenID Connect provider: the first one by the device flow (RFC 8628),
+ * which also works on a machine without a browser, and later ones by a refresh token.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod/mini';

@@ -10,7 +10,7 @@ export const oidcLimits = {
   oidcAnswerBytes: 256 * 1024,
   /** Time for an answer of the identity provider. Protects the requests that wait for it. */
   oidcAnswerMs: 3_000,
-  /** Age at which the keys of the identity provider are fetched again. Protects from stolen keys. */
+  /** Age at which the keys of the provider are fetched again. Protects from stolen keys. */
   oidcKeysMs: 10 * 60_000,
   /** Least time between two requests for these keys. Protects the provider from forged tokens. */
   oidcKeysPauseMs: 10_000,

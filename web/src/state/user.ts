@@ -1,6 +1,6 @@
 /**
- * Who is signed in, and what this user may do at the orchestrator that the page shows. The page only
- * leaves out what would be refused. The API decides.
+ * Who is signed in, and what this user may do at the orchestrator that the page shows. The page
+ * only leaves out what would be refused. The API decides.
  */
 import { signal } from '@preact/signals';
 import type { Permission } from '../../../src/core/access/permissions.ts';
