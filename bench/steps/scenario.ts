@@ -7,12 +7,7 @@ import type { TimedSite } from './timed-site.ts';
 export const INSTANCES_PER_NODE = 2;
 const SERVICES = 20;
 
-/** `onPhase` is called when a phase has ended. */
-export function runScenario(
-  site: TimedSite,
-  nodes: number,
-  onPhase: (name: string) => void = () => {},
-): void {
+export function runScenario(site: TimedSite, nodes: number): void {
   const { state } = site.core;
   const instances = INSTANCES_PER_NODE * nodes;
   const names = Array.from({ length: SERVICES }, (_, index) => `web${index}`);
@@ -31,29 +26,23 @@ export function runScenario(
 
   site.join(nodes);
   site.pass(2_000);
-  onPhase('nodes join');
 
   for (const name of names) apply(name, 'true');
   site.pass(2_000);
   assert(running() === instances, 'all instances run');
-  onPhase('services start');
 
   site.pass(65_000);
-  onPhase('idle');
 
   const { snapshotIndex } = site.core.logPosition;
   for (let entry = 0; entry < limits.logEntriesPerSnapshot; entry += 1)
     site.request({ type: 'cordonChild', child: 'n0', cordoned: entry % 2 === 0 });
   assert(site.core.logPosition.snapshotIndex > snapshotIndex, 'a snapshot was taken');
-  onPhase('snapshot');
 
   for (let index = 0; index < nodes; index += 100) site.nodes.delete(`n${index}`);
   site.pass(30_000);
   assert(running() === instances, 'the instances of the lost nodes were replaced');
-  onPhase('one node in a hundred is lost');
 
   for (const name of names) site.request({ type: 'deleteService', name });
   site.pass(2_000);
   assert(running() === 0 && state.instances.size < instances / 10, 'the instances have ended');
-  onPhase('services are deleted');
 }

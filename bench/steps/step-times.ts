@@ -20,10 +20,6 @@ export class StepTimes {
     this.#observer.observe({ entryTypes: ['gc'] });
   }
 
-  get count(): number {
-    return this.#steps.length;
-  }
-
   measure<Result>(input: OrchestratorInput, step: () => Result): Result {
     const cpuBefore = process.cpuUsage();
     const startMs = performance.now();

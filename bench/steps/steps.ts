@@ -17,7 +17,7 @@ const RUNS = 3;
 const GOAL = { atMost: 10 };
 const TITLE = 'The longest step of an orchestrator';
 
-interface Run {
+interface TimedRun {
   readonly steps: readonly StepTime[];
   readonly restoreMs: number;
 }
@@ -25,9 +25,9 @@ interface Run {
 export const steps: Bench = {
   async run({ logProgress, savePlot }) {
     await measureRun(1_000); // lets V8 compile the code
-    const runsBySize = new Map<number, Run[]>();
+    const runsBySize = new Map<number, TimedRun[]>();
     for (const nodes of SIZES) {
-      const runs: Run[] = [];
+      const runs: TimedRun[] = [];
       for (let run = 1; run <= RUNS; run += 1) {
         logProgress(`${nodes} nodes: run ${run} of ${RUNS}`);
         runs.push(await measureRun(nodes));
@@ -39,7 +39,7 @@ export const steps: Bench = {
   },
 };
 
-async function measureRun(nodes: number): Promise<Run> {
+async function measureRun(nodes: number): Promise<TimedRun> {
   const site = new TimedSite();
   runScenario(site, nodes);
   const steps = await site.times.finish();
@@ -51,7 +51,7 @@ async function measureRun(nodes: number): Promise<Run> {
 }
 
 /** One sample for each run. */
-function longest(runs: readonly Run[], key: 'ms' | 'ownMs', kind?: string): number[] {
+function longest(runs: readonly TimedRun[], key: 'ms' | 'ownMs', kind?: string): number[] {
   return runs.map(({ steps }) =>
     steps.reduce(
       (most, step) => (kind && step.kind !== kind ? most : Math.max(most, step[key])),
@@ -60,7 +60,7 @@ function longest(runs: readonly Run[], key: 'ms' | 'ownMs', kind?: string): numb
   );
 }
 
-function figuresOf(runs: readonly Run[]): readonly Figure[] {
+function figuresOf(runs: readonly TimedRun[]): readonly Figure[] {
   const kinds = new Set(runs.flatMap(({ steps }) => steps.map(({ kind }) => kind)));
   const [nodes, instances] = [1, INSTANCES_PER_NODE].map((one) =>
     (one * MOST_NODES).toLocaleString('en'),
@@ -89,7 +89,7 @@ function figuresOf(runs: readonly Run[]): readonly Figure[] {
   ];
 }
 
-type RunsBySize = ReadonlyMap<number, readonly Run[]>;
+type RunsBySize = ReadonlyMap<number, readonly TimedRun[]>;
 
 function pointsOf(runsBySize: RunsBySize, key: 'ms' | 'ownMs'): (readonly [number, number])[] {
   return [...runsBySize].map(([nodes, runs]) => [nodes, median(longest(runs, key))]);

@@ -27,7 +27,7 @@ const FIGURES = {
   ...{ diskPercent: 40, loadPercent: 20 },
 };
 
-interface SimulatedNode {
+interface ReportingNode {
   readonly name: string;
   readonly instances: Set<string>;
   sequence: number;
@@ -41,7 +41,7 @@ export class TimedSite {
   readonly core = new Orchestrator(orchestratorInit('spread'));
   readonly times = new StepTimes();
   /** The nodes that run. */
-  readonly nodes = new Map<string, SimulatedNode>();
+  readonly nodes = new Map<string, ReportingNode>();
   snapshot: readonly string[] = [];
   readonly #random = new Prng(7);
   #inputs: OrchestratorInput[] = [];
@@ -79,7 +79,7 @@ export class TimedSite {
     }
   }
 
-  #sendHeartbeat(node: SimulatedNode): void {
+  #sendHeartbeat(node: ReportingNode): void {
     node.heartbeatAtMs = this.#nowMs + node.heartbeatMs;
     const hasReading = node.readingAtMs <= this.#nowMs;
     if (hasReading) node.readingAtMs += READING_MS;
@@ -87,7 +87,7 @@ export class TimedSite {
     this.#report(node, hasReading ? { use: USE, readings: { instances } } : {});
   }
 
-  #report(node: SimulatedNode, fields: Partial<Report>): void {
+  #report(node: ReportingNode, fields: Partial<Report>): void {
     node.sequence += 1;
     const { name, sequence, version } = node;
     const message: Report = {
@@ -97,7 +97,7 @@ export class TimedSite {
     this.#inputs.push({ type: 'childMessageReceived', child: name, message });
   }
 
-  #desiredReceived(node: SimulatedNode, { heartbeatMs, set, to, unset }: DesiredMessage): void {
+  #desiredReceived(node: ReportingNode, { heartbeatMs, set, to, unset }: DesiredMessage): void {
     node.version = to;
     node.heartbeatMs = heartbeatMs;
     if (set.length + unset.length === 0) return;

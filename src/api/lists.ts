@@ -23,12 +23,12 @@ export const pageFields = {
 export const PAGES_DESCRIPTION =
   'With `limit`, the answer has that many items at most, and `next` if there are more. Pass `next` as `after` to get them.';
 
-export interface PageQuery {
+interface PageQuery {
   readonly limit?: number | undefined;
   readonly after?: string | undefined;
 }
 
-export interface Page<View> extends Listing<View> {
+interface ListingPage<View> extends Listing<View> {
   readonly next: string | undefined;
 }
 
@@ -40,7 +40,7 @@ export function pageOf<View>(
   listing: Listing<View>,
   { after = '', limit }: PageQuery,
   sizeOf: (name: string) => number = () => 1,
-): Page<View> {
+): ListingPage<View> {
   if (limit === undefined)
     return { ...listing, names: listing.names.filter((name) => name > after), next: undefined };
   const first = firstNames(listing, after, limit + 1);

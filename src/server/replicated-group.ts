@@ -19,7 +19,7 @@ export interface ReplicatedLog extends Log {
    * delivered. Resolves with false if this replica does not lead any more.
    */
   confirmRead(): Promise<boolean>;
-  /** On demand: starts an election if no replica leads. Standing: checks that an idle leader lives. */
+  /** On demand: starts an election if no replica leads. Standing: wakes an idle group. */
   wantLeadership(): void;
   /** On demand: sends the report of this replica's children to the leader. */
   reportToLeader(options: { readonly whileQuiesced: boolean }): void;

@@ -29,7 +29,7 @@ export async function readPages<Page extends ListPage>(
 
 export type NamedItem = { readonly name: string } | { readonly id: string };
 
-/** Pages follow the alphabet, in which `web-10` comes before `web-2`. People expect the opposite. */
+/** In pages, `web-10` comes before `web-2`. People expect the order of the numbers. */
 export function joinPages<Item extends NamedItem>(
   pages: readonly { readonly items: Item[] }[],
 ): Item[] {

@@ -15,7 +15,7 @@ export interface ChangeReaders {
   readonly resourceRounds: readonly { touch(): void }[];
 }
 
-/** Applying a decision and sending it to its child takes as long as looking at this many records. */
+/** Applying and sending a decision takes as long as looking at this many records. */
 const RECORDS_PER_DECISION = 8;
 
 /** Replayed entries publish no events. Manual recovery does: it took place offline. */

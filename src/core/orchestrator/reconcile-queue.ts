@@ -1,7 +1,7 @@
 /**
  * The services that have to be reconciled, and their order. reconcile.ts decides what one service
- * needs. A round ends when it is full, or when the budget of its step is spent. So services may have
- * to wait for the next one.
+ * needs. A round ends when it is full, or when the budget of its step is spent. So services may
+ * have to wait for the next one.
  */
 
 import { must } from '../base/assert.ts';
