@@ -10,6 +10,7 @@ import type { PoolNode } from '../core/formation/pool.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
 import type { AuditFilter, AuditRecord, AuditVerdict, Sender } from '../core/model/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
+import type { LongList } from '../core/model/long-list.ts';
 import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { ObjectView } from '../core/model/object.ts';
 import type { OperationView } from '../core/model/operation.ts';
@@ -32,7 +33,6 @@ import type {
   ViewChange,
   VolumeView,
 } from '../core/model/views.ts';
-import type { LongList } from '../core/orchestrator/listed-names.ts';
 import type { LogQuery } from '../ports/runtime.ts';
 
 /** Running instances by what would happen to them. */

@@ -14,6 +14,7 @@ import { isConnected } from '../core/model/child-state.ts';
 import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { hasFeature } from '../core/model/features.ts';
+import type { LongList } from '../core/model/long-list.ts';
 import type { NodeUsageView } from '../core/model/node-use.ts';
 import type { OperationView } from '../core/model/operation.ts';
 import type { ReadingSubject, ReadingsView } from '../core/model/readings-view.ts';
@@ -34,7 +35,7 @@ import type {
   ViewChange,
   VolumeView,
 } from '../core/model/views.ts';
-import { type LongList, listedNames } from '../core/orchestrator/listed-names.ts';
+import { listedNames } from '../core/orchestrator/listed-names.ts';
 import { operationView } from '../core/orchestrator/operation-view.ts';
 import { serviceView, versionViews } from '../core/orchestrator/service-views.ts';
 import { waitingRunView } from '../core/orchestrator/task-places.ts';

@@ -1,4 +1,4 @@
-/** The limits of steps and lists, of policy modules and of rebalancing. They are a part of limits.ts. */
+/** The limits of steps, lists, policy modules and rebalancing. They are a part of limits.ts. */
 export const placementLimits = {
   /** Children or instances that one step looks at. Protects heartbeats, which wait for it. */
   recordsPerStep: 1_000,

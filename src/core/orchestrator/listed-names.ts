@@ -1,11 +1,6 @@
 /** The names in the lists that can be long. A reader builds their views one by one. */
-import type { ChildKind } from '../model/membership.ts';
+import type { LongList } from '../model/long-list.ts';
 import type { OrchestratorState } from './state.ts';
-
-export type LongList =
-  | { readonly of: 'services' }
-  | { readonly of: 'instances'; readonly service?: string | undefined }
-  | { readonly of: 'children'; readonly kind?: ChildKind | undefined };
 
 /** The oldest first. */
 export function listedNames(state: OrchestratorState, list: LongList): readonly string[] {
