@@ -19,11 +19,16 @@ print(answer.read().decode())
 sys.exit(answer.status != 200)
 `;
 
+const SITES = ['root', 'garching', 'milan'];
+
 let site: Deployment;
 let shop: Team;
 let blog: Team;
 beforeAll(async () => {
-  site = await startDeployment({ nodes: 4, clusters: { garching: 4, milan: 4 } });
+  site = await startDeployment({ nodes: 1, clusters: { garching: 1, milan: 1 } });
+  // On a busy machine, twelve nodes that start at once can time out while they join.
+  for (const number of [2, 3, 4])
+    await Promise.all(SITES.map((name) => site.addNode(`${name}-${number}`, name)));
   [shop, blog] = await Promise.all([Team.create(site, 'shop'), Team.create(site, 'blog')]);
   await shareNodes([shop, blog], { db: 'garching-1', web: 'milan-1' });
 }, TIMEOUT_MS);
@@ -44,7 +49,7 @@ test(
       });
     for (const team of [shop, blog]) {
       const line = `${team.namespace} of-${team.namespace}`;
-      for (const orchestrator of ['root', 'garching', 'milan']) {
+      for (const orchestrator of SITES) {
         const onNodes = await site.until(
           `four agents of ${team.namespace} at ${orchestrator}`,
           async () => {
