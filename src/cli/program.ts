@@ -19,6 +19,7 @@ const GLOBAL_VALUE_FLAGS = new Set([
   '-n',
   '--namespace',
   '--server',
+  '--site',
   '--token',
   '--ca',
   '--request-timeout',
@@ -76,6 +77,7 @@ function programWithFlags(shell: Shell): Command {
       'work in this namespace (TENDRIL_NAMESPACE; default: that of the context)',
     )
     .option('--server <url>', 'use this orchestrator: https://HOST:PORT (TENDRIL_SERVER)')
+    .option('--site <path>', '--server is this cluster, which may see your token (TENDRIL_SITE)')
     .option('--token <token>', 'token for the orchestrator (TENDRIL_TOKEN)')
     .option(
       '--ca <file>',
@@ -216,7 +218,7 @@ ${codes.join('\n')}
 Environment:
   TENDRIL_CONFIG   file with the contexts (default: ~/.config/tendril/config.yaml)
   TENDRIL_CONTEXT, TENDRIL_CLUSTER, TENDRIL_NAMESPACE, TENDRIL_SERVER,
-  TENDRIL_TOKEN, TENDRIL_CA
+  TENDRIL_SITE, TENDRIL_TOKEN, TENDRIL_CA
                    the same as the global options; an option overrides its variable
   NO_COLOR         print without colours
 

@@ -3,8 +3,9 @@
  * CA. So the cluster signs its CA with the key of the certificate that its parent gave it. These
  * endorsements, one for each level, lead from the CA of the cluster to the CA in the token.
  */
-import { createHash, sign, verify, X509Certificate } from 'node:crypto';
+import { sign, verify, X509Certificate } from 'node:crypto';
 import type { Endorsement } from '../core/model/join.ts';
+import { isPinnedCa } from './pinned-ca.ts';
 
 /** `member`: the identity of the cluster at its parent. */
 export function endorse(
@@ -18,34 +19,37 @@ export function endorse(
   };
 }
 
-/** Whether `caPem` has this fingerprint, or belongs to a cluster below the CA that has it. */
+/**
+ * Whether `caPem` is the CA of exactly the cluster at `path` below the CA with this fingerprint.
+ * With an empty path, it is that CA itself. So no cluster can pose as its parent or as a sibling.
+ */
 export function leadsToCa(
-  fingerprint: string,
+  { fingerprint, path }: { readonly fingerprint: string; readonly path: readonly string[] },
   caPem: string,
   endorsements: readonly Endorsement[],
   nowMs: number,
 ): boolean {
+  const name = path.at(-1);
+  if (name === undefined) return isPinnedCa(caPem, fingerprint);
   const [first, ...above] = endorsements;
+  if (first === undefined || !isValid(first, name, caPem, nowMs)) return false;
+  return leadsToCa({ fingerprint, path: path.slice(0, -1) }, first.parentCaPem, above, nowMs);
+}
+
+function isValid(endorsement: Endorsement, name: string, caPem: string, nowMs: number): boolean {
   try {
-    const { raw } = new X509Certificate(caPem);
-    if (createHash('sha256').update(raw).digest('hex') === fingerprint) return true;
-    if (first === undefined || !isValid(first, caPem, nowMs)) return false;
+    const member = new X509Certificate(endorsement.certificatePem);
+    const signature = Buffer.from(endorsement.signature, 'base64');
+    return (
+      // A node has a certificate of the same CA, and must not get the tokens of users.
+      member.subjectAltName === `URI:tendril://cluster/${name}` &&
+      nowMs <= Date.parse(member.validTo) &&
+      member.verify(new X509Certificate(endorsement.parentCaPem).publicKey) &&
+      verify('sha256', signedBytes(caPem), member.publicKey, signature)
+    );
   } catch {
     return false; // the server has sent something that is no certificate
   }
-  return leadsToCa(fingerprint, first.parentCaPem, above, nowMs);
-}
-
-function isValid(endorsement: Endorsement, caPem: string, nowMs: number): boolean {
-  const member = new X509Certificate(endorsement.certificatePem);
-  const signature = Buffer.from(endorsement.signature, 'base64');
-  return (
-    // A node has a certificate of the same CA, and must not get the tokens of users.
-    /^URI:tendril:\/\/cluster\/[^/]+$/.test(member.subjectAltName ?? '') &&
-    nowMs <= Date.parse(member.validTo) &&
-    member.verify(new X509Certificate(endorsement.parentCaPem).publicKey) &&
-    verify('sha256', signedBytes(caPem), member.publicKey, signature)
-  );
 }
 
 /** The prefix keeps the signature from being valid for another use of the key. */

@@ -28,14 +28,17 @@ async function runAs(token: string, orchestrator: string, line: string) {
 
 test('a binding to a cluster two levels down holds there, also after a restart alone', async () => {
   const token = await createUser('bob --role operator --in-cluster region/munich');
-  const bob = asHolderOf(deployment, 'munich', token);
+  const bob = asHolderOf(deployment, 'region/munich', token);
   await deployment.until('munich knows bob', () => bob.whoami(), 20_000);
   expect((await asHolderOf(deployment, 'region', token).whoami()).permissions).toEqual([]);
 
   deployment.wire('munich').refuse();
   await deployment.cluster('munich').stop();
   await deployment.cluster('munich').start();
-  expect((await runAs(token, 'munich', 'whoami')).stdout).toContain('operator everywhere');
+  const named = await runAs(token, 'munich', '--site region/munich whoami');
+  expect(named.stdout).toContain('operator everywhere');
+  for (const line of ['whoami', '--site region whoami'])
+    expect((await runAs(token, 'munich', line)).stderr).toContain('another orchestrator');
   deployment.wire('munich').heal();
 });
 

@@ -97,6 +97,16 @@ describe('joining', () => {
     await impostor.close();
   });
 
+  it('fails if a server shows its own CA behind the right one', async () => {
+    const impostor = await TlsSite.open();
+    const value = `${site.authority.caPem}\n${impostor.authority.caPem}`;
+    Object.defineProperty(impostor.authority, 'caPem', { value });
+    const refusal = await join({ url: impostor.url }).catch((error: unknown) => error);
+    await impostor.close();
+    expect(impostor.bodies).toEqual(['']);
+    expect(refusal).toMatchObject({ code: 'wrong_ca' });
+  });
+
   it('keeps a name for the key that has it', async () => {
     await join();
     await expect(join({ keyPem: await makeKey() })).rejects.toMatchObject({

@@ -3,6 +3,7 @@
  * everything is checked, so no child is left with half an identity. The caller must store the key
  * before it joins. If the answer is lost, only the same key may ask for the same name again.
  */
+
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod/mini';
@@ -20,10 +21,10 @@ import {
 import type { ChildKind } from '../../core/model/membership.ts';
 import { parseToken } from '../../core/model/token.ts';
 import { CLOCK_SKEW_MAX_MS } from '../../core/orchestrator/admission.ts';
+import { isPinnedCa } from '../../formats/pinned-ca.ts';
 import { call, type HttpsCall } from './call.ts';
 import { makeCertificateRequest } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';
-import { certificateFingerprint } from './fingerprint.ts';
 import { childOf, replicaOf } from './identity-name.ts';
 
 const LEADERLESS: readonly ErrorCode[] = ['unavailable', 'not_leading', 'no_quorum'];
@@ -161,7 +162,7 @@ async function fetchAuthority(
     caResponseSchema,
     await callPatiently({ url, method: 'GET', path: '/v1/ca', trust: null }, pin.token),
   );
-  if (fingerprintOf(server.caPem) !== expected) throw new CodedError('wrong_ca', url);
+  if (!isPinnedCa(server.caPem, expected)) throw new CodedError('wrong_ca', url);
   if (Math.abs(server.nowMs - nowMs) > CLOCK_SKEW_MAX_MS)
     throw new CodedError(
       'clock_skew',
@@ -199,14 +200,6 @@ function readAnswer<T extends z.core.$ZodType>(schema: T, answer: unknown): z.ou
       'what answers there does not speak as a tendril orchestrator',
     );
   return parsed.data;
-}
-
-function fingerprintOf(caPem: string): string | null {
-  try {
-    return certificateFingerprint(caPem);
-  } catch {
-    return null;
-  }
 }
 
 /** Detects an invalid certificate, which would leave the child with an unusable identity. */

@@ -2,15 +2,21 @@
 import { caResponseSchema } from '../../core/model/join.ts';
 import { isTokenOfUser } from '../../core/model/token.ts';
 import { leadsToCa } from '../../formats/endorsements.ts';
+import type { ClusterPath } from '../context/cluster-path.ts';
 import { isRecord } from './failures.ts';
 
 /**
- * The CA in the server's answer to `/v1/ca`, if it has the fingerprint in the token. The token of a
- * user may also go to a cluster below that CA. Null: the token belongs to another orchestrator.
+ * The CA in the server's answer to `/v1/ca`, if it has the fingerprint in the token. With `site`,
+ * it must be the CA of this cluster below. Null: the server must not get the token.
  */
-export function caOfToken(token: string, fingerprint: string, answer: unknown): string | null {
+export function caOfToken(
+  { site = [], token }: { readonly site?: ClusterPath | undefined; readonly token: string },
+  fingerprint: string,
+  answer: unknown,
+): string | null {
   if (!isRecord(answer) || typeof answer.caPem !== 'string') return null;
   const shown = isTokenOfUser(token) ? caResponseSchema.safeParse(answer).data : undefined;
-  const isTrusted = leadsToCa(fingerprint, answer.caPem, shown?.endorsements ?? [], Date.now());
+  const wanted = { fingerprint, path: site };
+  const isTrusted = leadsToCa(wanted, answer.caPem, shown?.endorsements ?? [], Date.now());
   return isTrusted ? answer.caPem : null;
 }

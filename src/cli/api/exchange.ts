@@ -9,6 +9,7 @@ import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { parseToken } from '../../core/model/token.ts';
+import type { ClusterPath } from '../context/cluster-path.ts';
 import { Exit } from '../exit-codes.ts';
 import { connectionFailure, Failure, notTendril, refusal, StreamBroken } from './failures.ts';
 import type { AdoptSocket } from './web-socket.ts';
@@ -32,6 +33,8 @@ export interface ServerTrust {
   readonly token: string;
   readonly freshToken?: (() => Promise<string>) | undefined;
   readonly caFingerprint?: string | undefined;
+  /** For `caPem` null: the server must prove that it is this cluster below the token's CA. */
+  readonly site?: ClusterPath | undefined;
   /** null: the client asks the server for its CA, and compares it with the hash in the token. */
   readonly caPem: string | null;
 }
@@ -185,7 +188,7 @@ export class Exchange {
       );
       const answer = await this.#readJson(server, response);
       const { caOfToken } = await import('./ca-of-token.ts');
-      const caPem = caOfToken(this.#trust.token, expected, answer);
+      const caPem = caOfToken(this.#trust, expected, answer);
       if (caPem === null)
         throw new Failure('unsent', new CodedError('wrong_ca', this.describe(server)));
       return caPem;

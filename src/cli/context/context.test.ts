@@ -228,3 +228,14 @@ describe('the chosen orchestrator', () => {
     },
   );
 });
+
+it('keeps the CA of the context for --server, unless --site names a cluster', async () => {
+  const token = `tdl1.${'a'.repeat(64)}.u0123456789.${'b'.repeat(43)}`;
+  await saveContext({ ...context('hq'), token }, { makeCurrent: true }, place());
+  const choose = (flags: ConnectionFlags) => chooseTarget(place(), flags);
+  expect(await choose({ server: 'other' })).toMatchObject({ caPem });
+  const site = await choose({ server: 'other', site: 'eu/munich' });
+  expect(site).toMatchObject({ caPem: null, site: ['eu', 'munich'] });
+  await expect(choose({ site: 'eu' })).rejects.toThrow('--server');
+  await expect(choose({ server: 'other', site: 'eu', token: 'x' })).rejects.toThrow('of a user');
+});

@@ -20,6 +20,8 @@ export interface ConnectionFlags {
   readonly ca?: string | undefined;
   /** `garching`, `region/munich` */
   readonly cluster?: string | undefined;
+  /** The cluster that answers at `server`, written like `cluster`. */
+  readonly site?: string | undefined;
   readonly namespace?: string | undefined;
 }
 
@@ -38,6 +40,8 @@ export interface OrchestratorTarget {
   readonly caFingerprint?: string | undefined;
   /** null: not known yet; the client asks for it and compares it with the hash in the token. */
   readonly caPem: string | null;
+  /** For `caPem` null: the server must prove that it is this cluster below the token's CA. */
+  readonly site?: ClusterPath | undefined;
   /** The server forwards each request to this cluster. */
   readonly cluster?: ClusterPath | undefined;
   /** How many of its first names come from the context. */
@@ -73,9 +77,9 @@ export async function chooseTarget(
   const checked = (text: string) => checkServer(text, origin, code);
   const ofContext = server === undefined ? checkCluster(context?.cluster) : [];
   const chosenToken = token ?? context?.token ?? '';
-  // The other server may be a cluster with a CA of its own.
-  const mayBeCluster = server !== undefined && isTokenOfUser(chosenToken);
-  const knownCa = mayBeCluster ? null : (context?.caPem ?? null);
+  const site = checkSite(flags.site ?? environment.site, server, chosenToken);
+  // A site has a CA of its own.
+  const knownCa = site ? null : (context?.caPem ?? null);
   return {
     origin,
     server: checked(chosenServer),
@@ -87,6 +91,7 @@ export async function chooseTarget(
     ...(token === undefined &&
       context?.login && { freshToken: (await import('./login.ts')).tokenSource(shell, context) }),
     caPem: ca !== undefined ? await readCa(shell.cwd, ca) : knownCa,
+    ...(site && { site }),
     cluster: [...ofContext, ...cluster],
     contextLevels: ofContext.length,
     namespace: checkNamespace(
@@ -101,6 +106,19 @@ function checkCluster(text: string | undefined): ClusterPath {
   if (text === undefined) return [];
   if (isClusterPath(text)) return text.split('/');
   throw new CodedError('invalid_request', `cluster ${JSON.stringify(text)}: ${CLUSTER_PATH_HINT}`);
+}
+
+function checkSite(
+  text: string | undefined,
+  server: string | undefined,
+  token: string,
+): ClusterPath | undefined {
+  if (text === undefined) return undefined;
+  if (server === undefined)
+    throw new CodedError('invalid_request', '--site needs the address of the site in --server');
+  if (!isTokenOfUser(token))
+    throw new CodedError('invalid_request', '--site needs the token of a user');
+  return checkCluster(text);
 }
 
 export function checkNamespace(text: string | undefined): string | undefined {
@@ -118,6 +136,7 @@ function environmentFlags(env: Shell['env']): ConnectionFlags {
     token: env.TENDRIL_TOKEN || undefined,
     ca: env.TENDRIL_CA || undefined,
     cluster: env.TENDRIL_CLUSTER || undefined,
+    site: env.TENDRIL_SITE || undefined,
     namespace: env.TENDRIL_NAMESPACE || undefined,
   };
 }

@@ -110,7 +110,7 @@ const table = {
   wrong_ca: {
     status: 401,
     message: 'The token belongs to another orchestrator',
-    hint: 'The token names a CA, and this orchestrator has another one. Check the address. If it is right, create a new token.',
+    hint: 'The token names a CA, and this orchestrator has another one. Check the address. If it is right, create a new token, or name the cluster with --site.',
   },
   wrong_role: {
     status: 403,
