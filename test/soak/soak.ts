@@ -22,10 +22,17 @@ import { SoakSamples } from './samples.ts';
 import { growTree } from './tree.ts';
 import { ACTIONS, Workload } from './workload.ts';
 
-/** Between two rounds. It keeps the run below a third of a core. */
-const PAUSE_MS = 4_000;
+/** The pause between two rounds is as long as it takes to use only this share of a core. */
+const CPU_SHARE = 0.25;
+const PAUSE_MS_MIN = 4_000;
+const PAUSE_MS_MAX = 30_000;
 /** Some faults are over before a node counts as silent, and some last longer. */
 const FAULT_MS_MAX = 8_000;
+/**
+ * V8 lets the young generation of an orchestrator grow to 32 MB, over hours if it has little work.
+ * That would look like a leak. Objects that leak are in the old generation.
+ */
+const HEAP = { NODE_OPTIONS: '--max-semi-space-size=1' };
 
 export interface SoakInit {
   readonly seed: number;
@@ -43,7 +50,7 @@ export async function soak(init: SoakInit): Promise<void> {
   const { directory, program } = init;
   mkdirSync(join(directory, 'logs'));
   mkdirSync(join(directory, 'nodes'));
-  const site = new Deployment(join(directory, 'nodes'), { program: () => program });
+  const site = new Deployment(join(directory, 'nodes'), { program: () => program, env: HEAP });
   try {
     await growTree(site);
     await runRounds(site, init);
@@ -67,6 +74,7 @@ async function runRounds(site: Deployment, init: SoakInit): Promise<void> {
   await workload.settle();
   const [startMs, startCpuMs] = [performance.now(), readTreeCpuMs(site)];
   const elapsedMs = () => performance.now() - startMs;
+  const cpuMs = () => readTreeCpuMs(site) - startCpuMs;
   let round = 0;
   while (elapsedMs() < durationMs && !signal.aborted) {
     round += 1;
@@ -76,7 +84,9 @@ async function runRounds(site: Deployment, init: SoakInit): Promise<void> {
       checkProcesses(site); // a crash explains more than the wait that it has caused
       throw error;
     });
-    await delay(PAUSE_MS);
+    checkProcesses(site);
+    const aheadMs = cpuMs() / CPU_SHARE - elapsedMs();
+    await delay(Math.min(Math.max(aheadMs, PAUSE_MS_MIN), PAUSE_MS_MAX));
     checkProcesses(site);
     saveLogs(site, directory);
     samples.take(elapsedMs() / 1_000);
@@ -84,7 +94,7 @@ async function runRounds(site: Deployment, init: SoakInit): Promise<void> {
   const { lines, leaks } = samples.judge();
   for (const line of lines) tell(line);
   if (lines.length === 0) tell(`Growth was not judged: that takes ${SAMPLES_MIN} rounds.`);
-  const cpuPercent = Math.round(((readTreeCpuMs(site) - startCpuMs) * 100) / elapsedMs());
+  const cpuPercent = Math.round((cpuMs() * 100) / elapsedMs());
   tell(`${round} rounds, ${workload.changes} acknowledged changes, ${cpuPercent} % of a core`);
   if (leaks.length > 0) throw new Error(`These grow:\n${leaks.join('\n')}`);
 }
