@@ -28,31 +28,8 @@ interface Operation {
   readonly method: string;
   readonly path: string;
   readonly id: string;
+  readonly permission?: string | undefined;
 }
-
-/** For nodes and replicas, with a token for joining or with their certificate. */
-const BY_TOKEN_OR_CERTIFICATE = [
-  'join',
-  'getFormation',
-  'foundCluster',
-  'reportFormationProblem',
-  'renew',
-  'joinReplica',
-  'renewReplica',
-  'replicaSecrets',
-  'moveReplica',
-  'getServiceDirectory',
-  'wakeService',
-  'getObjectAsChild',
-  'listInstanceObjects',
-  'getInstanceObject',
-  'setInstanceObject',
-  'deleteInstanceObject',
-  'getBlobAsChild',
-  'getBlobAsReplica',
-  'copyBlobs',
-  'upgradeReplica',
-];
 
 async function operations(): Promise<Operation[]> {
   const { text } = await rawRequest(`${context.server}/openapi.json`, {
@@ -60,13 +37,14 @@ async function operations(): Promise<Operation[]> {
     token: context.token,
   });
   const { paths } = JSON.parse(text) as {
-    paths: Record<string, Record<string, { operationId?: string }>>;
+    paths: Record<string, Record<string, { operationId?: string; 'x-permission'?: string }>>;
   };
   return Object.entries(paths).flatMap(([path, methods]) =>
-    Object.entries(methods).map(([method, { operationId = '' }]) => ({
+    Object.entries(methods).map(([method, operation]) => ({
       method: method.toUpperCase(),
       path: path.replaceAll(/\{\w+\}/g, 'x1').replace('/*', '/x1'),
-      id: operationId,
+      id: operation.operationId ?? '',
+      permission: operation['x-permission'],
     })),
   );
 }
@@ -136,13 +114,14 @@ test('no upgrade without a certificate', async () => {
   }
 });
 
-test('a viewer sees everything and changes nothing', async () => {
+test('a viewer token reads all but the audit trail, and changes nothing', async () => {
   const viewer = await site.token('root', 'viewer');
   const refused: string[] = [];
-  for (const { method, path, id } of await operations()) {
-    if (BY_TOKEN_OR_CERTIFICATE.includes(id)) continue;
+  for (const { method, path, id, permission } of await operations()) {
+    // With `any`, it depends on the body. src/api/access/all-routes.test.ts sends valid ones.
+    if (permission === undefined || (permission === 'any' && method !== 'GET')) continue;
     // A WebSocket begins with GET.
-    const reads = method === 'GET' && !path.startsWith('/v1/debug/');
+    const reads = method === 'GET' && !['instances.exec', 'audit.read'].includes(permission);
     const answer = await rawRequest(`${context.server}${path}`, {
       method,
       caPem: context.caPem,

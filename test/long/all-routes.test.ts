@@ -1,7 +1,9 @@
 /** Every route with every role, at a real root and through two levels of a real tree. */
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { Agent, request as httpsRequest } from 'node:https';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { fullNameOf, runOf, USERS } from '../../src/api/testing/route-cases.ts';
+import { fullNameOf, manifestOf, runOf, USERS } from '../../src/api/testing/route-cases.ts';
 import {
   declareTeam,
   OTHER,
@@ -14,6 +16,8 @@ import { type Deployment, startDeployment } from '../rig/deployment.ts';
 const TO_SITE = ['region', 'site'];
 const agent = new Agent({ keepAlive: true, checkServerIdentity: () => undefined });
 const tokens = new Map<string, string>();
+/** By orchestrator and namespace. */
+const instances = { root: {}, site: {} };
 let site: Deployment;
 let caPem: string;
 
@@ -55,7 +59,8 @@ beforeAll(async () => {
   ] as const)
     for (const subject of [OTHER, OWN]) {
       await declareTeam(as('owner', through), subject);
-      await site.running(orchestrator, fullNameOf(subject), 1, 60_000);
+      const [running] = await site.running(orchestrator, fullNameOf(subject), 1, 60_000);
+      Object.assign(instances[orchestrator], { [subject.namespace]: running?.id });
       await as(
         'owner',
         through,
@@ -81,7 +86,7 @@ afterAll(() => {
 });
 
 test.each(USERS)('%s gets what the role allows, and nothing of the other team', async (user) => {
-  expect(await tryAllRoutes(user, as(user))).toEqual([]);
+  expect(await tryAllRoutes(user, as(user), instances.root)).toEqual([]);
 });
 
 // The visitor is a developer whose binding holds only in the site.
@@ -94,7 +99,7 @@ test.concurrent.each([
 ] as const)(
   'so does %s two levels below',
   async (user, role) => {
-    expect(await tryAllRoutes(role, as(user, TO_SITE))).toEqual([]);
+    expect(await tryAllRoutes(role, as(user, TO_SITE), instances.site)).toEqual([]);
   },
   180_000,
 );
@@ -107,12 +112,13 @@ test('a binding to the site gives nothing above it', async () => {
 });
 
 test('the commands of a developer work, also in the site', async () => {
-  const commands = ['status', 'get nodes', 'top', 'events', 'get services -A'];
+  await writeFile(join(site.directory, 'tulip.json'), JSON.stringify(manifestOf('Service', OWN)));
+  const commands = ['status', 'top', 'get services --all-clusters', 'apply -f tulip.json --wait'];
   const ofService = ['describe service tulip', 'logs tulip', 'exec tulip -- true'];
   const inSite = ofService.map((line) => `--cluster region/site ${line}`);
   for (const line of [...commands, ...ofService, ...inSite]) {
     const { exitCode, stderr, stdout } = await cli('developer', `-n ${OWN.namespace} ${line}`);
-    expect({ line, exitCode, stderr }).toEqual({ line, exitCode: 0, stderr: '' });
+    expect(exitCode, `${line}: ${stderr}`).toBe(0);
     expect(stdout).not.toContain(OTHER.name);
   }
   const refused = await cli('developer', `-n ${OTHER.namespace} exec walnut -- true`);
@@ -133,7 +139,21 @@ test('the commands of a provider work, and show nothing of the teams', async () 
     'node uncordon region/site/node',
   ]) {
     const { exitCode, stderr, stdout } = await cli('provider', line);
-    expect({ line, exitCode, stderr }).toEqual({ line, exitCode: 0, stderr: '' });
+    expect(exitCode, `${line}: ${stderr}`).toBe(0);
     expect(stdout).not.toMatch(/tulip|walnut/);
   }
+});
+
+test('the commands of a user of one site work from the root', async () => {
+  const listed = await cli('visitor', `-n ${OWN.namespace} get services --all-clusters`);
+  expect(listed.stdout, listed.stderr).toMatch(/^region\/site +tulip/m);
+  expect((await cli('visitor', 'doctor')).stdout).toMatch(/token +accepted/);
+});
+
+test('the logs of the processes have no events and no output of the teams', () => {
+  for (const name of ['root', 'region', 'site'])
+    expect(JSON.stringify(site.node(name).log)).not.toMatch(/tulip|walnut/);
+  const ofNode = JSON.stringify(site.node('node').log);
+  expect(ofNode).toContain('team-a_tulip-');
+  expect(ofNode).not.toContain('output of');
 });

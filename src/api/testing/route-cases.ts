@@ -14,6 +14,8 @@ export type UserName = (typeof USERS)[number];
 export interface Subject {
   readonly namespace: string;
   readonly name: string;
+  /** The id of the service's instance, if a real orchestrator has chosen it. */
+  readonly instance?: string | undefined;
 }
 
 export interface RouteRequest {
@@ -39,7 +41,8 @@ const READERS = [...WRITERS, 'viewer'] as const;
 const BOUND = [...READERS, 'provider'] as const;
 
 export const fullNameOf = ({ name, namespace }: Subject) => `${name}.${namespace}`;
-export const instanceOf = ({ name, namespace }: Subject) => `${namespace}_${name}-1`;
+export const instanceOf = ({ instance, name, namespace }: Subject) =>
+  instance ?? `${namespace}_${name}-1`;
 export const runOf = ({ name, namespace }: Subject) => `${namespace}_${name}-run`;
 export const keyOf = ({ name, namespace }: Subject) => `${namespace}:${name}`;
 export const contentOf = ({ name }: Subject) => `the file of ${name}`;

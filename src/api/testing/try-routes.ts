@@ -81,12 +81,15 @@ export async function declareTeam(send: SendRequest, subject: Subject): Promise<
   }
 }
 
-/** Returns what is wrong with the answers for this user. */
-export async function tryAllRoutes(user: UserName, send: SendRequest): Promise<string[]> {
+/** Returns what is wrong with the answers for this user. `instances`: ids, by namespace. */
+export async function tryAllRoutes(user: UserName, send: SendRequest, instances: Readonly<Record<string, string>> = {}): Promise<string[]> {
+  const withInstance = (subject: Subject) =>
+    subject === OWN || subject === OTHER ? { ...subject, instance: instances[subject.namespace] } : subject;
   const problems: string[] = [];
   let seen = '';
   for (const routeCase of ROUTE_CASES) {
-    const { answers, problem } = await tryRoute(user, send, routeCase);
+    const request = (subject: Subject) => routeCase.request(withInstance(subject));
+    const { answers, problem } = await tryRoute(user, send, { ...routeCase, request });
     const leak = user === 'admin' ? undefined : answers.find((answer) => isLeak(user, answer));
     if (leak) problems.push(`${routeCase.route} shows too much: ${leak.text.slice(0, 2_000)}`);
     if (problem) problems.push(`${routeCase.route} ${problem}: ${answers.at(-1)?.text}`);
