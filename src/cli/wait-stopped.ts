@@ -66,14 +66,13 @@ export async function waitUntilDrained(
   { kind, name }: DrainedChild,
   timeoutMs: number,
 ): Promise<void> {
-  const endMs = shell.nowMs() + timeoutMs;
+  const late = AbortSignal.timeout(timeoutMs);
   const visible = await waitForNone(client, shell, timeoutMs, (watched) =>
     [...watched.instance.values()]
       .filter(({ child }) => child === name)
       .map((instance) => leaving(instance, kind, watched)),
   );
-  const left =
-    visible.length > 0 ? visible : await waitForHidden(client, shell, { kind, name }, endMs);
+  const left = visible.length > 0 ? visible : await waitForHidden(client, { kind, name }, late);
   if (left.length === 0) return;
   const uncordon = `${client.transport.program} ${kind} uncordon ${name}`;
   const hint = `The drain goes on. To end it: ${uncordon}`;
@@ -91,14 +90,13 @@ export async function waitUntilDrained(
 /** A provider sees no instances, only their number. */
 async function waitForHidden(
   client: ApiClient,
-  shell: Shell,
   { kind, name }: DrainedChild,
-  endMs: number,
+  late: AbortSignal,
 ): Promise<readonly Remainder[]> {
   for (;;) {
     const { instances } = await client.child(kind, name);
     if (instances === 0) return [];
-    if (shell.nowMs() >= endMs) {
+    if (late.aborted) {
       const reason = `has instances that your role does not show: ${instances}`;
       return [{ subject: `${kind}/${name}`, reason, obstacle: 'none' }];
     }

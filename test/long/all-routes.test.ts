@@ -1,7 +1,7 @@
 /** Every route with every role, at a real root and through two levels of a real tree. */
 import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { Agent, request as httpsRequest } from 'node:https';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fullNameOf, manifestOf, runOf, USERS } from '../../src/api/testing/route-cases.ts';
 import {

@@ -82,9 +82,15 @@ export async function declareTeam(send: SendRequest, subject: Subject): Promise<
 }
 
 /** Returns what is wrong with the answers for this user. `instances`: ids, by namespace. */
-export async function tryAllRoutes(user: UserName, send: SendRequest, instances: Readonly<Record<string, string>> = {}): Promise<string[]> {
+export async function tryAllRoutes(
+  user: UserName,
+  send: SendRequest,
+  instances: Readonly<Record<string, string>> = {},
+): Promise<string[]> {
   const withInstance = (subject: Subject) =>
-    subject === OWN || subject === OTHER ? { ...subject, instance: instances[subject.namespace] } : subject;
+    subject === OWN || subject === OTHER
+      ? { ...subject, instance: instances[subject.namespace] }
+      : subject;
   const problems: string[] = [];
   let seen = '';
   for (const routeCase of ROUTE_CASES) {
