@@ -133,12 +133,7 @@ export async function createApi(
   addHooks(app, context, senders);
   addRateLimits(app, components);
   app.setErrorHandler((error, request, reply) => answerError(context, error, request, reply));
-  app.setNotFoundHandler((request) => {
-    const path = request.url.split('?', 1)[0] ?? '';
-    throw new CodedError('not_found', `no route ${request.method} ${path.slice(0, 200)}`, [
-      { field: '', message: 'the routes and their methods are listed at /openapi.json' },
-    ]);
-  });
+  app.setNotFoundHandler(refuseUnknownRoute);
 
   addRoutes(app, context);
   app.server.on('upgrade', (request, socket, head) => {
@@ -172,6 +167,13 @@ export async function createApi(
       await app.close();
     },
   };
+}
+
+function refuseUnknownRoute(request: FastifyRequest): never {
+  const path = request.url.split('?', 1)[0] ?? '';
+  throw new CodedError('not_found', `no route ${request.method} ${path.slice(0, 200)}`, [
+    { field: '', message: 'the routes and their methods are listed at /openapi.json' },
+  ]);
 }
 
 function addRoutes(routes: Api, context: RouteContext): void {
