@@ -28,15 +28,21 @@ export function newsFor(
   if (!orchestrators && isNothingNew) return null;
   if (gossip) link.sentGossip = gossip;
   if (imageRetentionMs !== undefined) link.sentImageRetentionMs = imageRetentionMs;
-  const takesParts = member.record.kind === 'cluster' && hasFeature(link.software, 'scale');
   return {
-    ...(orchestrators && takesParts ? { takesParts } : {}),
+    ...(orchestrators && takesParts(context, member, link) ? { takesParts: true } : {}),
     ...(orchestrators?.length ? { orchestrators: [...orchestrators] } : {}),
     ...(labels ? { labels } : {}),
     ...(formation ? { formation } : {}),
     ...(gossip ? { gossip } : {}),
     ...(imageRetentionMs === undefined ? {} : { imageRetentionMs }),
   };
+}
+
+/** C6: the next hello may go to another replica. An older one takes a part for the whole. */
+function takesParts(context: OrchestratorContext, { record }: ChildState, link: ObservedChild) {
+  return (
+    record.kind === 'cluster' && hasFeature(link.software, 'scale') && context.features.has('scale')
+  );
 }
 
 /** Undefined if the child knows it, or cannot use it. */

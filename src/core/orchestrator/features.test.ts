@@ -129,6 +129,20 @@ test('a cluster announces what all of its replicas can do, and more after an upg
   expect(restarts).toHaveLength(1);
 });
 
+test('a cluster sends small parts of its hello only if all replicas take them (C6)', () => {
+  const root = new TestOrchestrator();
+  addReplica(root);
+  const takesParts = (cluster: string) => {
+    root.cluster(cluster, ['n1']);
+    const answers = root.saidToChildren.filter(({ session }) => session.startsWith(cluster));
+    return answers.some((answer) => answer.takesParts);
+  };
+  root.request(upgraded('0.1.0+configs'));
+  expect(takesParts('milan')).toBe(false);
+  root.request(upgraded(withFeatures('0.2.0')));
+  expect(takesParts('turin')).toBe(true);
+});
+
 /** web-1 was on n1, and has moved to the node a of a cluster as web-2. */
 function moveIntoCluster(site: TestOrchestrator): void {
   site.node('n1');
