@@ -8,6 +8,7 @@ import { type Command, encodeCommand } from './commands.ts';
 import type { OrchestratorEffect } from './contract.ts';
 import { Orchestrator } from './orchestrator.ts';
 import { testInit } from './testing/init.ts';
+import { reportOf } from './testing/site.ts';
 
 const token = { tokenId: 't', secretHash: 'h' };
 const spec = serviceSpecSchema.parse({ runtime: 'process', command: ['serve'] });
@@ -89,7 +90,7 @@ function replica(leading: LeadershipMode) {
         leadership: { leads: leading === 'standing', term: 2, leader: null },
       });
     },
-    hello(version: number): readonly OrchestratorEffect[] {
+    hello(version: number, more?: true): readonly OrchestratorEffect[] {
       const total = { cpuMilli: 1_000, memoryBytes: 2 ** 30, diskBytes: 0 };
       const summary = summaryOfNode({
         ...{
@@ -110,10 +111,11 @@ function replica(leading: LeadershipMode) {
         software: 'test',
         epoch: 'e',
       } as const;
+      const instances = more ? [reportOf('web-2', 'RUNNING')] : [];
       return core.step(1_000, {
         type: 'childMessageReceived',
         child: 'n1',
-        message: { ...message, version, summary, instances: [] },
+        message: { ...message, version, summary, instances, more },
       });
     },
   };
@@ -135,6 +137,15 @@ it.each(['standing', 'on-demand'] as const)(
     expect(told).toMatchObject({ child: 'n1', message: { from: 2, to: 2, set: [], unset: [] } });
   },
 );
+
+it('refuses the first part of a hello with instances that it does not know yet (I6)', () => {
+  const { given, leads, hello } = replica('on-demand');
+  given(ENTRIES.slice(0, -1));
+  leads();
+  expect(hello(2, true)).toEqual([{ type: 'disconnectChild', child: 'n1' }]);
+  given(ENTRIES.slice(-1));
+  expect(hello(2, true)).toMatchObject([{ type: 'sendToChild', message: { nextPart: true } }]);
+});
 
 it('asks children to say again what they said, when it is restored to what others know', () => {
   const ahead = replica('on-demand');

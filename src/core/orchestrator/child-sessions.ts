@@ -62,6 +62,11 @@ export class ChildSessions {
       return;
     }
     const link = observations.getOrCreate(child, observingSinceMs);
+    // Check the first part, because parts lose the instances that this replica does not know yet.
+    if (message.type === 'hello' && !this.#accepts(member, message)) {
+      this.#disconnect(child);
+      return;
+    }
     const progress = this.#hellos.received(child, message, nowMs);
     if (progress?.kind === 'complete') {
       this.#helloReceived(member, link, progress.hello);
@@ -79,16 +84,17 @@ export class ChildSessions {
     else if (link.via !== null) this.#disconnect(child);
   }
 
+  /** I6. A single replica has no newer peer, so its state counts even if it is an old copy. */
+  #accepts(member: ChildState, hello: Hello): boolean {
+    const { epoch, replicas } = this.#context.state;
+    const isBehind = hello.epoch === epoch && hello.version > member.version && replicas.size > 1;
+    return hello.kind === member.record.kind && !isBehind;
+  }
+
   #helloReceived(member: ChildState, link: ObservedChild, hello: Hello): void {
     const { feed, nowMs, observations, state } = this.#context;
     const { name, kind } = member.record;
     const isSameEpoch = hello.epoch === state.epoch;
-    // A single replica has no newer peer. So its state counts even if it was restored from a copy.
-    const isBehindChild = isSameEpoch && hello.version > member.version && state.replicas.size > 1;
-    if (hello.kind !== kind || isBehindChild) {
-      this.#disconnect(name); // I6
-      return;
-    }
     noticeFullDisk(this.#context, member, link.summary, hello.summary);
     for (const report of hello.instances)
       if (isSameEpoch && state.instances.get(report.id)?.child === name)
