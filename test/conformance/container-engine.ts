@@ -193,6 +193,16 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       expect(await run(again)).toBe('first');
     });
 
+    it('D8: an archive gives its image to no other service that names it', async () => {
+      const [taken, free] = [await save('taken:1', 'forged'), await save('free:1', 'private')];
+      await rig.makeBusyboxImage('taken:1', 'genuine');
+      expect(await run(await archiveRequest('a-1', 'taken:1', taken))).toBe('forged');
+      expect(await run(requestOf('a-2', { image: 'taken:1' }))).toBe('genuine');
+      await expect(run(await archiveRequest('a-3', 'taken:1', free))).rejects.toThrow('not taken');
+      const cached = requestOf('a-4', { image: 'free:1', imagePullPolicy: 'never' });
+      await expect(run(cached)).rejects.toThrow('it lacks free:1');
+    });
+
     it('loads an archive that is compressed with gzip, but not half of it', async () => {
       const file = await save('packed:1', 'packed');
       execFileSync('gzip', [file]);

@@ -79,8 +79,10 @@ export class ContainerCreator {
     signal: AbortSignal,
   ): Promise<Exclude<CreateOutcome, { kind: 'no_image' }>> {
     const { archive, pullPolicy } = config.image;
-    const create = (Image: string) =>
-      this.#components.engine.createContainer(name, { ...config.body, Image });
+    const create = async (Image: string) => {
+      await (await this.#transfers)?.untilNamesAreRight(signal);
+      return await this.#components.engine.createContainer(name, { ...config.body, Image });
+    };
     const first = await create(image);
     if (first.kind !== 'no_image') return first;
     // An image that was loaded from an archive has lost its registry's digest, but its id is a

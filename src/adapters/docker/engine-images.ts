@@ -40,9 +40,14 @@ export class EngineImages {
     return reply.status === 404 ? null : parseReply(imageSchema, succeeded(reply).text);
   }
 
-  async listIds(): Promise<readonly string[]> {
+  /** The id of the image for each name. */
+  async listNames(): Promise<ReadonlyMap<string, string>> {
     const reply = await this.#requests.call({ method: 'GET', path: '/images/json' });
-    return parseReply(imageListSchema, succeeded(reply).text).map(({ Id }) => Id);
+    const listed = parseReply(imageListSchema, succeeded(reply).text);
+    const pairs = listed.flatMap(({ Id, RepoTags }) =>
+      (RepoTags ?? []).map((name) => [name, Id] as const),
+    );
+    return new Map(pairs.filter(([name]) => name !== '<none>:<none>'));
   }
 
   /** Gives the image one more name. */

@@ -91,7 +91,9 @@ export const imageSchema = z.looseObject({ Id: text, Architecture: z._default(te
 export type InspectedImage = z.output<typeof imageSchema>;
 
 /** GET /images/json */
-export const imageListSchema = z.array(z.looseObject({ Id: text }));
+export const imageListSchema = z.array(
+  z.looseObject({ Id: text, RepoTags: z.nullish(z.array(text)) }),
+);
 
 /** One line of POST /images/create and POST /images/load. */
 export const progressLineSchema = z.looseObject({

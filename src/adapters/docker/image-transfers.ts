@@ -3,11 +3,14 @@
  * transfer.
  *
  *  D6. Instances that wait for the same image share one transfer. An archive is loaded once.
+ *  D8. An archive changes no name in the engine. Otherwise a team could call its image
+ *      `postgres:16`, and the services of other teams would run it.
  */
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import { pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
+import { SerialQueue } from '../../async/serial-queue.ts';
 import { formatDuration } from '../../core/base/duration.ts';
 import { limits } from '../../core/base/limits.ts';
 import { type Result, refused } from '../../core/base/result.ts';
@@ -41,6 +44,9 @@ export class ImageTransfers {
   readonly #transfers = new Map<string, Promise<void>>();
   /** Archives that lack their image, by `archiveTag`. Loading them again would not help. */
   readonly #mismatches = new Map<string, CodedError>();
+  /** One load at a time, so each one finds the right names before it begins. */
+  readonly #loads = new SerialQueue();
+  #loadCount = 0;
 
   constructor(components: ImageTransfersComponents) {
     this.#components = components;
@@ -64,16 +70,16 @@ export class ImageTransfers {
     return tag;
   }
 
+  /** Resolves when the present loads have ended. During a load, names may be wrong (D8). */
+  async untilNamesAreRight(signal: AbortSignal): Promise<void> {
+    if (this.#loadCount > 0) await unlessStopped(this.#loads.settled(), signal);
+  }
+
   /** `signal` ends the wait, not the transfer: other callers may need the image. */
   async #share(key: string, start: () => Promise<void>, signal: AbortSignal): Promise<void> {
     const transfer = this.#transfers.get(key) ?? start().finally(() => this.#transfers.delete(key));
     this.#transfers.set(key, transfer);
-    const aborted = new Promise<never>((_, reject) => {
-      const abort = () => reject(new CodedError('unavailable', 'stopped before its image arrived'));
-      if (signal.aborted) abort();
-      else signal.addEventListener('abort', abort, { once: true });
-    });
-    await Promise.race([transfer, aborted]);
+    await unlessStopped(transfer, signal);
   }
 
   async #pull(image: string, login: ImageLogin | null): Promise<void> {
@@ -86,7 +92,8 @@ export class ImageTransfers {
 
   async #provide(image: string, archive: ImageArchive, tag: string): Promise<void> {
     const { engine } = this.#components;
-    const loaded = (await engine.images.inspect(tag)) ?? (await this.#load(image, archive, tag));
+    const loaded =
+      (await engine.images.inspect(tag)) ?? (await this.#loadInTurn(image, archive, tag));
     const needed = canonicalArchitecture(loaded.Architecture);
     const own = canonicalArchitecture((await engine.info()).architecture);
     if (needed !== own && needed !== SMALLER_ARCHITECTURES[own])
@@ -96,16 +103,56 @@ export class ImageTransfers {
       );
   }
 
+  #loadInTurn(image: string, archive: ImageArchive, tag: string): Promise<InspectedImage> {
+    this.#loadCount += 1;
+    const loaded = this.#loads.run(() => this.#load(image, archive, tag));
+    return loaded.finally(() => {
+      this.#loadCount -= 1;
+    });
+  }
+
   async #load(image: string, archive: ImageArchive, tag: string): Promise<InspectedImage> {
-    const { engine, images } = this.#components;
-    const before = new Set(await engine.images.listIds());
-    const names = await this.#send(archive);
-    const ids = new Set<string>();
-    for (const name of names) {
-      const loaded = await engine.images.inspect(name);
-      if (loaded) ids.add(loaded.Id);
-      if (loaded && !before.has(loaded.Id)) await images.add(name, loaded.Id);
+    const before = await this.#components.engine.images.listNames();
+    let names: readonly string[] | undefined;
+    try {
+      names = await this.#send(archive);
+      return await this.#tagWanted(image, archive, tag, names);
+    } finally {
+      await this.#restoreNames(before, archive, tag, names);
     }
+  }
+
+  /** `loaded`: the names in the archive. A load that fails does not report them. */
+  async #restoreNames(
+    before: ReadonlyMap<string, string>,
+    archive: ImageArchive,
+    tag: string,
+    loaded: readonly string[] | undefined,
+  ): Promise<void> {
+    const { engine, images } = this.#components;
+    for (const [name, id] of await engine.images.listNames()) {
+      const former = before.get(name);
+      if (id === former || name === tag || loaded?.includes(name) === false) continue;
+      if (!(await engine.images.remove(name))) {
+        // A container uses the image, so it needs another name.
+        const spare = archiveTag(id, archive);
+        await engine.images.tag(id, spare);
+        await images.add(spare, id);
+        await engine.images.remove(name);
+      }
+      if (former !== undefined) await engine.images.tag(former, name);
+    }
+  }
+
+  async #tagWanted(
+    image: string,
+    archive: ImageArchive,
+    tag: string,
+    names: readonly string[],
+  ): Promise<InspectedImage> {
+    const { engine, images } = this.#components;
+    const ids = new Set<string | undefined>();
+    for (const name of names) ids.add((await engine.images.inspect(name))?.Id);
     // An archive keeps no digest of a registry, but the id of an image is a digest too.
     const wanted = await engine.images.inspect(parseImageReference(image).digest ?? image);
     if (wanted === null || !ids.has(wanted.Id)) {
@@ -159,6 +206,15 @@ export class ImageTransfers {
       cancelTimer();
     }
   }
+}
+
+async function unlessStopped(work: Promise<unknown>, signal: AbortSignal): Promise<void> {
+  const aborted = new Promise<never>((_, reject) => {
+    const abort = () => reject(new CodedError('unavailable', 'stopped before its image arrived'));
+    if (signal.aborted) abort();
+    else signal.addEventListener('abort', abort, { once: true });
+  });
+  await Promise.race([work, aborted]);
 }
 
 /**
