@@ -1,19 +1,19 @@
 /**
  * Chooses children for the parts that wait: in the order of their ranks, each to a child with room
- * for it. A part that fits nowhere lets smaller ones pass.
+ * for it. A part that fits nowhere lets smaller ones pass. Ranks count only within a namespace.
  */
 
 import { must } from '../base/assert.ts';
-import { Heap, type HeapItem } from '../base/heap.ts';
 import { add, fits, loadOf, subtract, ZERO } from '../capacity/vectors.ts';
 import { type LabelledChild, mayMatch } from '../formation/child-labels.ts';
 import { hasFeature } from '../model/features.ts';
 import { type ResourceVector, UNCLEAR } from '../model/summary.ts';
+import { FairLines, type PartLine } from './fair-lines.ts';
 import { attemptId, OWN_NODES } from './records.ts';
 import type { TaskStep } from './steps.ts';
 import type { TaskQueue } from './task-queue.ts';
 import { PlannedUse, type QuotaLookup } from './task-quotas.ts';
-import { comesBefore, type TaskDemand, type WaitingPart } from './waiting-parts.ts';
+import type { TaskDemand, WaitingPart } from './waiting-parts.ts';
 
 export interface TaskChild extends LabelledChild {
   /** Only parts that are bound to this child may run there. */
@@ -39,9 +39,8 @@ interface Room {
 }
 
 /** Waiting parts with the same demand. */
-interface Line extends HeapItem {
+interface Line extends PartLine {
   readonly rest: Iterator<WaitingPart>;
-  first: WaitingPart;
   /** The children that meet the demand and may have room. Null: not determined yet. */
   rooms: Room[] | null;
   /** Those that are full, but may get it ahead. */
@@ -60,7 +59,7 @@ export function planLeases(
   const freed = freedBy(queue, before);
   const rooms = children.map((child) => roomOf(queue, child, freed.get(child.name) ?? ZERO));
   const byName = new Map(rooms.map((room) => [room.child.name, room]));
-  const lines = new Heap(linesOf(queue), (a, b) => comesBefore(a.first, b.first));
+  const lines = new FairLines(linesOf(queue), queue.leases);
   const planned = new PlannedUse(quotas);
   let comparisons = 0;
   let count = 0;
@@ -77,6 +76,7 @@ export function planLeases(
       continue;
     }
     planned.add(line.first, line.first.demand.need);
+    lines.countLease(line);
     count += 1;
     const next = line.rest.next();
     if (next.done) continue;
