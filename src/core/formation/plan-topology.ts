@@ -58,6 +58,8 @@ export interface TopologyToPlan {
   readonly name: string;
   readonly spec: Pick<TopologySpec, 'regions'>;
   readonly present: readonly PresentCluster[];
+  /** The names of the clusters of other topologies. */
+  readonly takenNames?: readonly string[];
   /** Replaces the `count` of clusters. */
   readonly selectionOf?: (cluster: PlacedCluster) => Selection | null;
   /** Nodes that no selector takes, because they have not been heard of for too long. */
@@ -110,7 +112,7 @@ export function planTopology(
 }
 
 function clustersToPlan(
-  { areCanaries = false, name, present, selectionOf, spec }: TopologyToPlan,
+  { areCanaries = false, name, present, selectionOf, spec, takenNames = [] }: TopologyToPlan,
   problems: string[],
 ): ClusterToPlan[] {
   const placed = clustersOf(spec).sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1));
@@ -118,7 +120,7 @@ function clustersToPlan(
   const staying = placed.map((one) =>
     takeFirst(unmatched, (other) => placeOf(one) === placeOf(other)),
   );
-  const names = new Set(present.map((one) => one.name));
+  const names = new Set([...takenNames, ...present.map((one) => one.name)]);
   return placed.map((one, at) => {
     const { cluster, region } = one;
     // A cluster that moves to another region keeps running.
@@ -150,7 +152,10 @@ function takeFirst(
   return at < 0 ? undefined : clusters.splice(at, 1)[0];
 }
 
-/** Canaries, and clusters that have moved, may have taken the name of this place. */
+/**
+ * Canaries, clusters that have moved, and other topologies may have taken the name of this place:
+ * `eu-milan.shop` and `milan.shop-eu` both begin with `shop-eu-milan`.
+ */
 function newName(
   taken: ReadonlySet<string>,
   [topology, region, cluster]: readonly [string, string, string],

@@ -13,6 +13,7 @@ import type { TokenRecord } from '../model/membership.ts';
 import type { ClientRequest, RequestRefusal } from '../model/requests.ts';
 import type { TokenRole } from '../model/token.ts';
 import { accessIndexOf, bindingEntryOf } from './access-state.ts';
+import { refuseForeignVolumes } from './foreign-volumes.ts';
 import type { RequestOf } from './request-handler.ts';
 import type { OrchestratorState } from './state.ts';
 
@@ -48,7 +49,7 @@ export function refuseEscalation(
       const what = `${principal.name} lacks the permission ${lacking}${place}`;
       return { code: 'forbidden', what, details: [] };
     }
-  return null;
+  return refuseForeignVolumes(state, principal, request);
 }
 
 function rightsFor(

@@ -1,10 +1,14 @@
 /** Topologies at the home of free nodes. The simulation of formations has the clusters as well. */
 import { describe, expect, test } from 'vitest';
+import { BUILT_IN_ROLES } from '../access/permissions.ts';
 import { must } from '../base/assert.ts';
+import { namespaceOf } from '../base/namespaces.ts';
 import { formationOf } from '../formation/testing.ts';
 import { queueSchema } from '../kinds/queue/schema.ts';
+import { withFullNames } from '../kinds/references.ts';
 import type { Formation } from '../model/formation.ts';
 import { topologySpecSchema } from '../model/topology.ts';
+import { refuseEscalation } from './escalation.ts';
 import { operationView } from './operation-view.ts';
 import { summary, TestOrchestrator } from './testing/site.ts';
 
@@ -18,7 +22,8 @@ function pool(...nodes: readonly string[]): TestOrchestrator {
 
 function apply(site: TestOrchestrator, name: string, ...nodes: readonly string[]) {
   const m1 = { nodes: Object.fromEntries(nodes.map((node) => [node, {}])) };
-  const spec = topologySpecSchema.parse({ regions: { north: { m1 } } });
+  const written = topologySpecSchema.parse({ regions: { north: { m1 } } });
+  const spec = withFullNames('Topology', written, namespaceOf(name));
   return site.request({ type: 'applyResource', kind: 'Topology', name, labels: {}, spec });
 }
 
@@ -35,6 +40,19 @@ describe('a topology', () => {
     expect(apply(site, 'milan', 'a', 'b')).toMatchObject({ value: { effect: 'created' } });
     expect(sentFormation(site)).toMatchObject({ cluster: 'milan-north-m1', founder: 'a' });
     expect(operationsOf(site)).toMatchObject([{ action: 'form', state: 'IN_PROGRESS' }]);
+  });
+
+  test('never takes the cluster of another namespace that has the same name', () => {
+    const site = pool('a', 'b');
+    for (const name of ['shop', 'shop-eu'])
+      site.request({ type: 'applyResource', kind: 'Namespace', name, labels: {}, spec: {} });
+    apply(site, 'eu-milan.shop', 'a');
+    apply(site, 'milan.shop-eu', 'b');
+    const clusters = [...site.core.state.formations.clusters.values()];
+    expect(clusters.map(({ formation, topology }) => [formation.cluster, topology])).toEqual([
+      ['shop-eu-milan-north-m1', 'eu-milan.shop'],
+      ['shop-eu-milan-north-m1-2', 'milan.shop-eu'],
+    ]);
   });
 
   test('starts nothing when it is applied again in another order', () => {
@@ -312,4 +330,31 @@ test('a topology that ends is told to stop its work at once', () => {
   site.request({ type: 'dissolveTopology', name: 'milan', ...stop });
   const operation = [...site.core.state.formations.operations.values()].at(-1);
   expect(operation).toMatchObject({ action: 'dissolve', stopsWork: true });
+});
+
+test('an operator cannot end a cluster that has a volume of another namespace', () => {
+  const site = pool('a');
+  const [name, kind] = ['milan.shop', 'Topology'];
+  site.request({ type: 'applyResource', kind: 'Namespace', name: 'shop', labels: {}, spec: {} });
+  apply(site, name, 'a');
+  const { state } = site.core;
+  const regions = { north: { m1: { nodes: { b: {} } } } };
+  const spec = topologySpecSchema.parse({ regions, strategy: { type: 'recreate' } });
+  const requests = [
+    { type: 'dissolveTopology', name, stopsWork: true, isForced: true },
+    { type: 'deleteResource', kind, name },
+    { type: 'applyResource', kind, name, labels: {}, spec },
+    { type: 'applyTopologies', items: [{ name, labels: {}, spec }] },
+  ] as const;
+  const refusalsFor = (...namespaces: string[]) => {
+    const grants = [{ permissions: BUILT_IN_ROLES.operator, namespaces, level: 0 }];
+    return requests.flatMap((one) => refuseEscalation(state, { name: 'ada', grants }, one) ?? []);
+  };
+  const volume = { child: 'shop-milan-north-m1', names: ['data'], createdAtMs: 0, isUsed: true };
+  state.volumes.put({ ...volume, owner: 'db.shop' });
+  expect(refusalsFor('shop')).toEqual([]);
+  state.volumes.put({ ...volume, owner: 'db.blog' });
+  const what = 'shop-milan-north-m1 has a volume that ada may not delete';
+  expect(refusalsFor('shop')).toMatchObject(requests.map(() => ({ code: 'forbidden', what })));
+  expect(refusalsFor('shop', 'blog')).toEqual([]);
 });

@@ -47,6 +47,7 @@ export function planOperation(
     {
       ...{ name: topology, spec: { regions: canariesOf(spec) }, areCanaries: true },
       present: presentClusters(before.clusters),
+      takenNames: namesOfOthers(context, topology),
       selectionOf: selectionIn(context.state, { action, topology }),
     },
     poolMembers(context),
@@ -69,6 +70,7 @@ export function planWhole(
   const toPlan: TopologyToPlan = {
     ...{ name: topology, spec },
     present: [...presentClusters(own), ...presentClusters(moved)],
+    takenNames: namesOfOthers(context, topology),
     selectionOf: selectionIn(state, operation),
     // The other clusters stay as they are.
     lost: action === 'scale' ? new Set() : lost,
@@ -83,6 +85,18 @@ export function planWhole(
     return ok(planned.value.map((cluster) => asNewCluster(state, cluster)));
   const renamed = planned.value.flatMap((cluster) => findRenamed(state, cluster));
   return renamed.length > 0 ? refused(renamed) : planned;
+}
+
+/** The clusters that other topologies have, or will have. */
+function namesOfOthers({ state: { formations }, taken }: PlanContext, topology: string): string[] {
+  const holders = [
+    ...[...formations.goals].flatMap(([owner, { clusters }]) =>
+      clusters.map(({ name }) => ({ topology: owner, cluster: name })),
+    ),
+    ...[...formations.clusters].map(([cluster, one]) => ({ topology: one.topology, cluster })),
+    ...(taken?.values() ?? []),
+  ];
+  return holders.filter((one) => one.topology !== topology).map(({ cluster }) => cluster);
 }
 
 /**
