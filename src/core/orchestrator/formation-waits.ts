@@ -1,4 +1,6 @@
 /** Explains what the operation on a topology waits for, or why it has failed. */
+import { scopeOfInstance } from '../access/scopes.ts';
+import { DEFAULT_NAMESPACE, namespaceOf } from '../base/namespaces.ts';
 import { type FormationView, hasWork, reportOfCluster } from './child-formations.ts';
 import type { FormedCluster } from './formation-records.ts';
 
@@ -23,8 +25,10 @@ function explainCluster(
 ): string {
   const { cluster, founder, meetingPoint, members } = formation;
   const [instance] = context.state.instancesOn(cluster);
-  if (context.state.children.get(cluster)?.draining && instance && hasWork(context, cluster))
-    return `${instance.id} has to find another place before ${cluster} can end${hintToStop(context, topology)}`;
+  if (context.state.children.get(cluster)?.draining && instance && hasWork(context, cluster)) {
+    const name = describeInstance(instance.id, topology);
+    return `${name} has to find another place before ${cluster} can end${hintToStop(context, topology)}`;
+  }
   if (members.length === 0) return `${cluster} has not ended`;
   if (isSettled) return '';
   if (problems.length > 0)
@@ -34,6 +38,14 @@ function explainCluster(
   return missing.length === 0
     ? ''
     : `${cluster} lacks ${missing.join(', ')}, to join at ${meetingPoint.url}`;
+}
+
+/** The readers of the topology may not see the instances of other namespaces. */
+function describeInstance(id: string, topology: string): string {
+  const { level, namespace } = scopeOfInstance(id);
+  const isOwn =
+    namespace === namespaceOf(topology) && (level === 0 || namespace === DEFAULT_NAMESPACE);
+  return isOwn ? id : 'an instance of another namespace';
 }
 
 /** Only a topology that is deleted can stop its work instead. */

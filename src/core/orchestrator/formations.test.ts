@@ -9,8 +9,9 @@ import { withFullNames } from '../kinds/references.ts';
 import type { Formation } from '../model/formation.ts';
 import { topologySpecSchema } from '../model/topology.ts';
 import { refuseEscalation } from './escalation.ts';
+import { explainWait } from './formation-waits.ts';
 import { operationView } from './operation-view.ts';
-import { summary, TestOrchestrator } from './testing/site.ts';
+import { summary, TestOrchestrator, web } from './testing/site.ts';
 
 const KEY = 'f'.repeat(64);
 
@@ -357,4 +358,16 @@ test('an operator cannot end a cluster that has a volume of another namespace', 
   const what = 'shop-milan-north-m1 has a volume that ada may not delete';
   expect(refusalsFor('shop')).toMatchObject(requests.map(() => ({ code: 'forbidden', what })));
   expect(refusalsFor('shop', 'blog')).toEqual([]);
+});
+
+test.each([
+  ['web', 'web-1'],
+  ['web.blog', 'an instance of another namespace'],
+])('a topology that waits for %s calls it %s', (service, name) => {
+  const { site } = siteWithCluster('a', 'b');
+  site.request({ type: 'applyResource', kind: 'Namespace', name: 'blog', labels: {}, spec: {} });
+  site.request(web({ replicas: 1 }, service));
+  site.request({ type: 'drainChild', child: 'milan-north-m1', draining: true });
+  const reason = explainWait(site.core.viewContext(site.nowMs), 'milan');
+  expect(reason).toContain(`${name} has to find another place`);
 });
