@@ -23,6 +23,7 @@ import type { CellContext, Grid } from '../output/columns.ts';
 import { type NamespaceLayout, withNamespace } from '../output/namespace-rows.ts';
 import { painter } from '../output/painter.ts';
 import { COLUMN_GAP, formatTable, widthsOf } from '../output/table.ts';
+import { checkReadable } from '../readable-namespaces.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
 import { type ViewEntry, type ViewSource, viewSource } from '../view-source.ts';
 
@@ -117,12 +118,12 @@ export async function show(
       'invalid_request',
       '--all-clusters prints a table or JSON, once; for -w, -o yaml and -o name use --cluster NAME',
     );
-  if (flags.watch)
-    return watch(shell, client, source, await filterAt(client), flags, {
-      kind,
-      namespace,
-      hasColumn: isEverywhere,
-    });
+  const place = kind === 'event' || namesOfKind(kind) ? within : null;
+  if (flags.watch) {
+    if (place !== null && place !== DEFAULT_NAMESPACE) await checkReadable(client, kind, place);
+    const layout = { kind, namespace, hasColumn: isEverywhere };
+    return watch(shell, client, source, await filterAt(client), flags, layout);
+  }
 
   const notes: string[] = [];
   const loadAt = async (at: ApiClient, only: readonly string[]) =>
@@ -130,6 +131,7 @@ export async function show(
   const found = isOfAll
     ? await loadEverywhere(client, (at) => loadAt(at, []), flags, notes)
     : (await loadAt(client, names)).map((entry) => ({ entry, cluster: null }));
+  if (found.length === 0 && place !== null && !isOfAll) await checkReadable(client, kind, place);
   const hasColumn =
     isEverywhere && found.some(({ entry }) => entry.namespace !== DEFAULT_NAMESPACE);
   let entries = found.map(({ cluster, entry }) => {

@@ -9,6 +9,7 @@ import { addExamples, addOutputOption } from '../options.ts';
 import { formatAge } from '../output/age.ts';
 import { formatFields } from '../output/fields.ts';
 import { type Painter, painter } from '../output/painter.ts';
+import { readableNamespaces } from '../readable-namespaces.ts';
 import { type Shell, wantsColour } from '../shell.ts';
 
 export function register(program: Command, shell: Shell): void {
@@ -41,6 +42,7 @@ export function register(program: Command, shell: Shell): void {
                 client.transport.destination,
                 shell.nowMs(),
                 painter(wantsColour(shell)),
+                await readableNamespaces(client, 'services.read'),
               ),
         );
       }),
@@ -60,11 +62,13 @@ function leaderless(error: unknown): null {
   throw error;
 }
 
+/** `namespaces`: those whose services the status counts. Null: all. */
 export function formatStatus(
   status: StatusView,
   server: string,
   nowMs: number,
   paint: Painter,
+  namespaces: readonly string[] | null = null,
 ): string {
   const { parent, nodes, clusters, instances } = status;
   const connected = ({ known, connected: up }: { known: number; connected: number }) => {
@@ -73,6 +77,10 @@ export function formatStatus(
   };
   const waiting =
     instances.waiting > 0 ? `, ${paint.warn(`${instances.waiting} waiting for a node`)}` : '';
+  const counted = (text: string) => {
+    if (namespaces === null) return text;
+    return namespaces.length > 0 ? `${text} (in your namespaces)` : 'your roles do not show them';
+  };
   return formatFields([
     ['Orchestrator', `${paint.strong(status.name)} (${status.level}), ${server}`],
     ['Version', `${status.software}, up ${formatAge(nowMs - status.startedAtMs)}`],
@@ -83,8 +91,8 @@ export function formatStatus(
       `${connected(nodes)}${clusters.known > 0 ? ' (not counting those of clusters)' : ''}`,
     ],
     ['Clusters', connected(clusters)],
-    ['Services', String(status.services)],
-    ['Instances', `${instances.running}/${instances.wanted} running${waiting}`],
+    ['Services', counted(String(status.services))],
+    ['Instances', counted(`${instances.running}/${instances.wanted} running${waiting}`)],
     ['Log', `entry ${status.log.index}, snapshot at ${status.log.snapshotIndex}`],
   ]);
 }

@@ -1,0 +1,41 @@
+/** Lists and counts leave out what a user may not read. These functions tell that from "none". */
+import type { Permission } from '../core/access/permissions.ts';
+import { CodedError } from '../core/model/errors.ts';
+import type { ApiClient } from './api/api-client.ts';
+import { UserClient } from './api/user-client.ts';
+import { HintedError } from './hinted-error.ts';
+import { type KindName, pluralOf, resourceKind } from './kinds.ts';
+
+/** Null: all of them, or the orchestrator does not say. Without `permission`, each role counts. */
+export async function readableNamespaces(
+  { transport }: ApiClient,
+  permission?: Permission,
+): Promise<readonly string[] | null> {
+  try {
+    const grants = (await new UserClient(transport).whoami()).grants.filter(
+      ({ permissions }) => permission === undefined || permissions.includes(permission),
+    );
+    if (grants.some(({ namespaces }) => namespaces === null)) return null;
+    return [...new Set(grants.flatMap(({ namespaces }) => namespaces ?? []))];
+  } catch (error) {
+    // The previous release has no users.
+    if (error instanceof CodedError) return null;
+    throw error;
+  }
+}
+
+/** Throws if the user may read this kind only in other namespaces. */
+export async function checkReadable(client: ApiClient, kind: KindName, namespace: string) {
+  const readable = await readableNamespaces(client, permissionToList(kind));
+  // If there is no such namespace, the API refuses the list itself.
+  if (!readable?.[0] || readable.includes(namespace)) return;
+  const what = `your roles do not show the ${pluralOf(kind)} of the namespace ${namespace}`;
+  const hint = `Add -n ${readable[0]}. tendril whoami lists your roles.`;
+  throw new HintedError('forbidden', what, [], hint);
+}
+
+function permissionToList(kind: KindName): Permission | undefined {
+  if (kind === 'event') return undefined;
+  if (kind === 'instance' || kind === 'volume') return 'services.read';
+  return kind === 'run' ? 'tasks.read' : resourceKind(kind).permissions.read;
+}
