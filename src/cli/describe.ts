@@ -98,8 +98,9 @@ export async function describeResource(
   const { head, rows } = gridOf(resourceColumns(kind), [resource], context);
   const fields = head.map(
     (title, index): Field => [
-      title.charAt(0) + title.slice(1).toLowerCase(),
-      rows[0]?.[index] ?? '',
+      title === 'CPU' ? title : title.charAt(0) + title.slice(1).toLowerCase(),
+      // The spec lists them, one in each line.
+      title === 'PERMISSIONS' ? '' : (rows[0]?.[index] ?? ''),
     ],
   );
   return [

@@ -28,7 +28,11 @@ export async function explainMissing(client: ApiClient, error: unknown): Promise
     // If the explanation fails, the user still gets the original error.
     const message = await explanation(at, kind, name).catch(() => null);
     const details = message === null ? [] : [{ field: '', message }];
-    const hint = `List them: ${at.transport.program} get ${pluralOf(kind)}`;
+    const { program } = at.transport;
+    const hint =
+      kind === 'namespace' && message === null
+        ? `Create it: ${program} namespace create ${name}`
+        : `List them: ${program} get ${pluralOf(kind)}`;
     return new HintedError('not_found', what, details, hint);
   });
 }

@@ -57,3 +57,15 @@ test('a context remembers its namespace, and completion follows it', async () =>
   await rig.run('context use home -n default');
   expect(await stdoutOf('get configs -o name')).toBe('config/web\n');
 });
+
+test('quota works in the current namespace, unless it gets a name', async () => {
+  await rig.run('quota cpu=2 -n shop');
+  expect(await stdoutOf('quota shop')).toMatch(/^cpu +0 +2$/m);
+  expect(await stdoutOf('quota')).toMatch(/^cpu +0 +none$/m);
+  expect(await stdoutOf('describe namespace shop')).toMatch(/^CPU: +0\/2$/m);
+  expect((await rig.run('quota wiki')).stderr).toContain('tendril namespace create wiki');
+});
+
+test('describe lists the permissions of a role once', async () => {
+  expect((await stdoutOf('describe role viewer')).match(/logs\.read/g)).toHaveLength(1);
+});

@@ -1,4 +1,4 @@
-/** `tendril quota NAMESPACE [RESOURCE=AMOUNT...]` */
+/** `tendril quota [NAMESPACE] [RESOURCE=AMOUNT...]` */
 import type { Command } from 'commander';
 import { namespaceKind } from '../../core/kinds/namespace/kind.ts';
 import {
@@ -25,16 +25,18 @@ export function register(program: Command, shell: Shell): void {
       'Shows what a namespace uses of its quota, or changes the quota and the rate limit. ' +
         `A quota stops nothing that runs.\n\nNames: ${NAMES.join(', ')}. rate is in requests a second.`,
     )
-    .argument('<namespace>', 'name of the namespace')
+    .argument('[namespace]', 'name of the namespace (default: that of -n or of the context)')
     .argument('[changes...]', 'NAME=AMOUNT, or NAME=none for no limit');
   addExamples(
     command,
-    'tendril quota shop',
+    'tendril quota',
     'tendril quota shop cpu=4 memory=8Gi instances=20 rate=50',
     'tendril quota shop instances=none',
-  ).action(async (name: string, words: string[], _flags: unknown, called: Command) => {
-    const amounts = new Map(words.map(parseChange));
+  ).action(async (first: string | undefined, rest: string[], _flags: unknown, called: Command) => {
+    const isChange = first?.includes('=') === true;
+    const amounts = new Map((isChange ? [first, ...rest] : rest).map(parseChange));
     await withClient(shell, called, async (client) => {
+      const name = first === undefined || isChange ? client.transport.namespace : first;
       const read = () => client.resource(namespaceKind, name) as Promise<NamespaceView>;
       if (amounts.size > 0) {
         const { labels, spec } = await read();
