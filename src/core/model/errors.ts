@@ -75,12 +75,12 @@ const table = {
   forbidden: {
     status: 403,
     message: 'The request is not allowed',
-    hint: 'Ask an administrator for a role with this permission, or use another token.',
+    hint: 'Ask an administrator for access. See your roles: tendril whoami.',
   },
   token_unknown: {
     status: 401,
     message: 'The orchestrator does not know this token',
-    hint: 'Check that this orchestrator created the token, and that it was not revoked: tendril token list.',
+    hint: 'Check the address. If the token was revoked or its user deleted, ask an administrator for a new one.',
   },
   token_expired: {
     status: 401,
@@ -181,7 +181,7 @@ const table = {
   quota_exceeded: {
     status: 409,
     message: 'Quota exceeded',
-    hint: 'Free resources in the namespace, or ask an administrator for more. "tendril describe namespace NAME" shows the use.',
+    hint: 'Free resources, or ask an administrator. See the use: tendril quota.',
   },
   rate_limited: {
     status: 429,

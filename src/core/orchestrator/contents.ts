@@ -213,6 +213,9 @@ export function secretNamed(state: Contents, name: string): SealedSecretSpec | u
 /** `user`: such as `service web`. `missing`: from `missingContents`. */
 export function explainMissing(user: string, missing: readonly string[]): string {
   const lacksArtifact = missing.some((one) => one.startsWith('artifact '));
-  const advice = lacksArtifact ? '; send an artifact with tendril artifact put NAME PATH' : '';
-  return `${user} uses what is not there: ${missing.join(', ')}${advice}`;
+  const isForeign = missing.some((one) => / shared ?with/i.test(one));
+  const sending = lacksArtifact ? '; send an artifact with tendril artifact put NAME PATH' : '';
+  const advice = isForeign ? '; check the name, and ask its owner to share it' : sending;
+  const problem = isForeign ? 'is not there or not shared' : 'is not there';
+  return `${user} uses what ${problem}: ${missing.join(', ')}${advice}`;
 }

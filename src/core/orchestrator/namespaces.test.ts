@@ -108,7 +108,9 @@ describe('NS4', () => {
     const unknown = service('web.blog', { uses });
     service('db.shop');
     expect(service('web.blog', { uses })).toEqual(unknown);
-    expect(unknown).toMatchObject(refusal('service db.shop with sharedWith: [blog]'));
+    expect(unknown).toMatchObject(
+      refusal('not shared: service db.shop with sharedWith: [blog]; check the name, and ask'),
+    );
 
     service('db.shop', { sharedWith: ['blog'] });
     expect(site.core.state.services.get('db.shop')?.generation).toBe(1);
