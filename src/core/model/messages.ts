@@ -291,7 +291,7 @@ export const desiredSchema = z.strictObject({
   ),
   /** Asks for the next part of the hello. Such a message changes nothing else. */
   nextPart: z.optional(z.literal(true)),
-  /** The parent can take a hello in parts. Sent to clusters with the feature `scale`. */
+  /** All replicas of the parent take a hello in parts. For clusters with the feature `scale`. */
   takesParts: z.optional(z.literal(true)),
   /** The time between the child's heartbeats. */
   heartbeatMs,

@@ -10,8 +10,8 @@ import type { ObservedChild } from './observed-child.ts';
 import type { ChildState } from './records.ts';
 
 /**
- * It counts as sent. `orchestrators`: the addresses of the replicas, with the answer to a hello and
- * after changes.
+ * The result counts as sent. `orchestrators`: the addresses of the replicas, or null if the child
+ * has them already.
  */
 export function newsFor(
   context: OrchestratorContext,

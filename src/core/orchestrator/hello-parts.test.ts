@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
+import { withFeatures } from '../model/features.ts';
 import {
   type DesiredMessage,
   encodeMessage,
@@ -8,6 +9,7 @@ import {
   type UpMessage,
 } from '../model/messages.ts';
 import { type ChildStatus, UplinkSession } from '../uplink/uplink-session.ts';
+import { apply } from './apply.ts';
 import { HelloParts } from './hello-parts.ts';
 import { reportOf, summary, TestOrchestrator, web } from './testing/site.ts';
 
@@ -72,6 +74,18 @@ test('a large hello comes in parts, and counts when it is complete (C5, C6)', ()
   const next = child.report(statusOf([reportOf('web-1', 'RUNNING')], version), 0);
   root.step({ type: 'childMessageReceived', child: 'garching', message: must(next, 'a report') });
   expect(root.states()).toEqual({ 'web-1': 'RUNNING' });
+});
+
+test('a hello stays whole while another replica of the parent cannot take parts (C6)', () => {
+  const root = new TestOrchestrator();
+  root.cluster('garching', ['n1']);
+  const software = withFeatures('old', ['operations', 'runtimes']);
+  const replica = { id: 'old', name: 'old', url: '', publicKeyFingerprint: '', software };
+  apply(root.core.state, { atMs: 0, command: { type: 'foundGroup', replica } });
+  const child = new UplinkSession('cluster', 'test');
+  const status = statusOf(invented(100));
+  greet(root, child, status);
+  expect(child.linkOpened('next', status, 0).more).toBeUndefined();
 });
 
 test('a parent that answers the first part gets the rest as changes (C2, C6)', () => {
