@@ -5,7 +5,8 @@
  *
  * Invariants:
  *  SN2. The core receives the inputs of the log in their order. Only entries wait: a change of the
- *       leader is never delayed.
+ *       leader is never delayed. So reads stay linearizable: only the leader serves them, and it
+ *       has answered no request whose entry still waits.
  */
 import { limits } from '../core/base/limits.ts';
 import type { OrchestratorEffect, OrchestratorInput } from '../core/orchestrator/contract.ts';
@@ -93,7 +94,7 @@ export class StepPacer {
     encodeNext();
   }
 
-  /** The log still has all entries since the snapshot before. */
+  /** Nothing is lost: the log still has all entries since the previous snapshot. */
   #giveUpSnapshot(): void {
     this.#cancelPart?.();
     this.#cancelEncoding?.();

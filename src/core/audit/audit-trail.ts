@@ -5,7 +5,7 @@
  * Invariants, besides D1 to D4 of decision-chain.ts for each chain:
  *  AU1. Every replica, and every replay of the log, has the same records.
  *  AU2. The records have at most `limits.auditLength` characters. Only the longest chain loses
- *       records. So a user with an equal share or less loses none, whatever others do.
+ *       records. So other users cannot displace a chain that has at most an equal share.
  *  AU3. No record contains a secret (difference.ts).
  */
 import { must } from '../base/assert.ts';

@@ -88,7 +88,7 @@ const DESCRIBERS: { readonly [T in ClientRequest['type']]: Describer<T> } = {
   }),
   deleteObjects: ({ pattern }) => ({ action: 'delete', subject: `object/${pattern}` }),
   recordAction: ({ action, details, subject }) => ({ action, subject, details }),
-  // Its beginning has the record.
+  // `beginVolumeDeletion` has made the record.
   deleteVolume: notAudited,
   wakeService: notAudited,
   foundCluster: notAudited,
@@ -143,7 +143,7 @@ function ofResource(kind: string, name: string): AuditedAction {
   return { subject: `${kind.toLowerCase()}/${name}`, read };
 }
 
-/** Clusters, too: a record has to be the same after the child is gone. */
+/** A cluster is a `node` here too, because the kind of a removed child is unknown. */
 function ofChild(name: string, action: string): AuditedAction {
   return { action, subject: `node/${name}` };
 }

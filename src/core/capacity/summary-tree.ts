@@ -15,27 +15,27 @@ import { mergeSummaries } from './summaries.ts';
 
 /** Each level of the tree uses one bit of the hash. */
 const HASH_BITS = 32;
-/** A group takes about as long to merge as this many points, and a point as this many names. */
+/** Work is counted in points. A group costs this many, and this many names cost one. */
 const GROUP_WORK = 8;
 
 interface Branch {
   /** Empty if it has `halves`. */
   readonly children: Map<string, Summary>;
-  /** To merge `children`. */
+  /** The work of merging `children`. */
   work: number;
   halves: readonly [Branch, Branch] | null;
   /** Null: a child below it has changed. */
   merged: Summary | null;
 }
 
-/** Yields the work that it does next. */
+/** Yields the amount of work of its next part. */
 type Steps<Result> = Generator<number, Result>;
 
 export class SummaryTree {
   readonly #root = newBranch();
   readonly #known = new Map<string, Summary>();
   #merge: Steps<Summary> | null = null;
-  /** What the merge does next. */
+  /** The amount of work of the next part of the merge. */
   #nextWork = 0;
 
   get isMerging(): boolean {

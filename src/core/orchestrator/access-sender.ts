@@ -1,7 +1,7 @@
 /**
- * Sends users and role bindings to clusters, never to nodes. A cluster says in its hello the digest
- * of what it has. If that is what it should have, it gets nothing. Otherwise it gets all entries,
- * and after that only changes.
+ * Sends users and role bindings to clusters, never to nodes. The hello of a cluster contains the
+ * digest of its entries. If the digest differs, the cluster gets all entries. After the hello it
+ * gets only changes.
  */
 import type { AccessIndex } from '../access/access-index.ts';
 import { splitByLength } from '../base/batches.ts';

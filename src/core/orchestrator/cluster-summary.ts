@@ -28,7 +28,7 @@ export class ClusterSummary {
   #wasSettled: boolean | null = null;
   #isComplete = false;
 
-  /** Whether a change that was last reported at `reportedAtMs` has to wait for further ones. */
+  /** Whether a change has to wait, because the last report, at `reportedAtMs`, is too recent. */
   hasToWait(reportedAtMs: number, nowMs: number): boolean {
     const isLarge = this.#merged.nodes > limits.smallClusterNodes;
     return isLarge && Math.abs(nowMs - reportedAtMs) < limits.largeClusterReportMs;

@@ -54,7 +54,7 @@ export class OrchestratorContext {
   #nextEvent = 1;
   /** The gaps since the last `timePassed`. */
   #gapsMs = 0;
-  /** The number of children when all had connected last. Many steps ask for that. */
+  /** How many children there were when all had connected. It saves a loop in most steps. */
   #connectedChildren = 0;
   #effects: OrchestratorEffect[] = [];
 

@@ -101,7 +101,7 @@ export function adjustAllowedCopies(plan: ServicePlan, free: number): void {
   }
 }
 
-/** The key under which the places that wait for a quota are among the refusals. */
+/** The key in `refusals` for the places that wait for a quota. */
 export function waitingPlacesKey(service: string): string {
   return `places/${service}`;
 }

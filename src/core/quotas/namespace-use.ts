@@ -4,7 +4,7 @@
  *
  * Invariants:
  *  QU1. No entry of the log raises the use of a resource to more than its quota.
- *  QU2. A quota stops nothing. An entry that raises no exceeded resource is applied.
+ *  QU2. A quota stops nothing. An entry is refused only if it raises a use beyond the quota.
  *  QU3. What may grow without a request counts with its largest size: a self-organising service, a
  *       scaling policy, and an update that may be taken back.
  *  QU4. A cluster creates no more instances for each place than its parent has allowed beforehand.
@@ -103,7 +103,7 @@ export function useOfCopy(state: OrchestratorState, service: ServiceRecord): Quo
   return specsThatMayRun(state, service).map(useOfInstance).reduce(largestUse, NO_USE);
 }
 
-/** The present spec comes first. Then those of instances, and that to which a failure returns. */
+/** The present spec, then the specs of instances, then the spec that a failed update restores. */
 export function specsThatMayRun(state: OrchestratorState, service: ServiceRecord): ServiceSpec[] {
   const generations = new Set([service.generation]);
   if (service.specs.size > 1)

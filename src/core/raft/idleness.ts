@@ -29,7 +29,7 @@ export class Idleness {
   #sinceMs: number | null = null;
   #endedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** Both times are below the longest election timeout, for which earlier releases wait (F7). */
+  /** Earlier releases wait for the longest election timeout, so both times are shorter (F7). */
   constructor({ electionTimeoutMaxMs }: Pick<RaftInit, 'electionTimeoutMaxMs'>) {
     this.heartbeatMs = (electionTimeoutMaxMs * 2) / 3;
     this.patienceMs = (electionTimeoutMaxMs * 5) / 6;

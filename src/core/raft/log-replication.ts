@@ -11,7 +11,7 @@ import type { Reads } from './reads.ts';
 import type { ReplicaState } from './replica-state.ts';
 import type { SnapshotSender } from './snapshot-sender.ts';
 
-/** After a larger change of the election timeout, one usual heartbeat tells idle followers. */
+/** If the election timeout changes by more than this fraction, idle followers are told. */
 const TIMEOUT_CHANGE_MAX = 0.1;
 
 const NO_DATA = new Uint8Array(0);
@@ -266,7 +266,7 @@ export class LogReplication {
     return true;
   }
 
-  /** On a slow link, the usual heartbeats are seldom enough. */
+  /** A group on a slow link never becomes idle, because its usual heartbeats are rare already. */
   get #mayIdle(): boolean {
     const { activeAtMs, commit, electionTimeout, idleness, init, log, nowMs } = this.#replica;
     return (

@@ -12,8 +12,8 @@
  *  C4. Reports of changes do not delay the next heartbeat. If they did, a change that concerns all
  *      children would make them send their heartbeats at the same moment from then on.
  *  C5. No message is too large for the link. A hello continues in reports, each when the parent
- *      asks for it. If changes need several reports, only the last one has the new version: with
- *      it, earlier reports count as reports about that version (O2).
+ *      asks for it. If changes need several reports, only the last one has the new version.
+ *      Otherwise the parent would take outdated reports for reports about that version (O2).
  *  C6. An older parent takes the first part of a hello for all of it. So that part is as large as
  *      possible, until the parent has said that it takes parts.
  */

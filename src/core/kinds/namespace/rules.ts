@@ -22,7 +22,7 @@ import { warnOfKeptAccess } from './kept-access.ts';
 import { DEFAULT_NAMESPACE_SPEC, type NamespaceSpec } from './schema.ts';
 
 const KIND = 'Namespace';
-/** How many of its resources the refusal to delete a namespace names. */
+/** A refused deletion lists at most this many resources of the namespace. */
 const NAMED = 5;
 
 export const namespaceRules: ResourceRules<NamespaceSpec> = {
