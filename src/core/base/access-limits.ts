@@ -1,7 +1,7 @@
 /** The limits of users, roles and their tokens. They are part of `limits`. */
 export const accessLimits = {
   /** Users that one orchestrator declares. Protects the memory of each cluster below it. */
-  accounts: 1_000,
+  users: 1_000,
   /** Roles that one orchestrator declares. Protects its memory and its snapshots. */
   roles: 100,
   /** Role bindings that one orchestrator declares. Protects the time to authenticate a user. */

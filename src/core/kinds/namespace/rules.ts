@@ -6,15 +6,14 @@
 
 import type { Scope } from '../../access/principal.ts';
 import { scopeOfObject, scopeOfRun, scopeOfVolume } from '../../access/scopes.ts';
-import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf, shortKey, shortName } from '../../base/namespaces.ts';
-import { ok } from '../../base/result.ts';
 import type { ResourceRecord, ServiceRecord } from '../../orchestrator/records.ts';
 import { refuseRequest } from '../../orchestrator/request-handler.ts';
 import type { OrchestratorState } from '../../orchestrator/state.ts';
 import { explainExcess } from '../../quotas/namespace-use.ts';
 import type { ResourceRules } from '../kind.ts';
+import { KindRecords } from '../records.ts';
 import { REFERENCE_FIELDS } from '../references.ts';
 import { refuseBound } from '../role/rules.ts';
 import { bindingsOfNamespace } from '../role-binding/rules.ts';
@@ -22,26 +21,23 @@ import { warnOfKeptAccess } from './kept-access.ts';
 import { DEFAULT_NAMESPACE_SPEC, type NamespaceSpec } from './schema.ts';
 
 const KIND = 'Namespace';
+const records = new KindRecords(KIND, limits.namespaces);
 /** A refused deletion lists at most this many resources of the namespace. */
 const NAMED = 5;
 
 export const namespaceRules: ResourceRules<NamespaceSpec> = {
-  apply(state, { labels, name, spec }, atMs, changes) {
+  apply(state, declaration, atMs, changes) {
+    const { name, spec } = declaration;
     const present = findNamespace(state, name);
-    if (present && isEqual(present.spec, spec) && isEqual(present.labels, labels))
-      return ok({ effect: 'unchanged', name });
-    if (!present && state.resourcesOf(KIND).length >= limits.namespaces)
-      return refuseRequest('limit_reached', `${limits.namespaces} namespaces in one orchestrator`);
-    const createdAtMs = present?.createdAtMs ?? atMs;
+    const early = records.check(state, declaration, present);
+    if (early) return early;
     warnOfKeptAccess(state, name, spec, changes);
-    state.putResource({ kind: KIND, name, labels, spec, createdAtMs, updatedAtMs: atMs });
-    changes.changedResources.add(`${KIND}/${name}`);
-    changes.event(`namespace/${name}`, present ? 'changed' : 'created');
+    const answer = records.store(state, declaration, atMs, changes, present);
     const excess = explainExcess(state, name, spec.quota);
     if (excess !== null) changes.event(`namespace/${name}`, excess, 'warning');
     // Their limits and their reasons to wait depend on the quota.
     for (const { key } of servicesIn(state, name)) changes.changedServices.add(key);
-    return ok({ effect: present ? 'changed' : 'created', name });
+    return answer;
   },
 
   delete(state, name, _atMs, changes) {
@@ -55,11 +51,7 @@ export const namespaceRules: ResourceRules<NamespaceSpec> = {
       return refuseRequest('namespace_not_empty', `${name} has ${listed}`);
     }
     const bound = refuseBound(`namespace ${name}`, bindingsOfNamespace(state, name));
-    if (bound) return bound;
-    state.removeResource(KIND, name);
-    changes.changedResources.add(`${KIND}/${name}`);
-    changes.event(`namespace/${name}`, 'is gone');
-    return ok({ effect: 'deleted', name });
+    return bound ?? records.remove(state, name, changes);
   },
 };
 

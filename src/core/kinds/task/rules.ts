@@ -1,25 +1,22 @@
 /** What applying and deleting a Task do to the state. Neither changes its runs. */
-import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
-import { ok, refused } from '../../base/result.ts';
+import { refused } from '../../base/result.ts';
 import type { DeclaredTask } from '../../model/task.ts';
 import { explainMissing, missingContents } from '../../orchestrator/contents.ts';
 import { findUnshared } from '../../orchestrator/namespace-borders.ts';
 import type { OrchestratorState } from '../../orchestrator/state.ts';
 import type { ResourceRules } from '../kind.ts';
+import { KindRecords } from '../records.ts';
 
 const KIND = 'Task';
+const records = new KindRecords(KIND, limits.tasks);
 
 export const taskRules: ResourceRules<DeclaredTask> = {
-  apply(state, { labels, name, spec }, atMs, changes) {
-    const present = state.resource(KIND, name);
-    if (present && isEqual(present.spec, spec) && isEqual(present.labels, labels))
-      return ok({ effect: 'unchanged', name });
-    if (!present && state.resourcesOf(KIND).length >= limits.tasks) {
-      const what = `${limits.tasks} tasks in one orchestrator`;
-      return refused({ code: 'limit_reached', what, details: [] });
-    }
+  apply(state, declaration, atMs, changes) {
+    const { name, spec } = declaration;
+    const answer = records.check(state, declaration);
+    if (answer) return answer;
     const namespace = namespaceOf(name);
     const missing = [
       ...missingContents(state, spec, namespace),
@@ -34,22 +31,14 @@ export const taskRules: ResourceRules<DeclaredTask> = {
       const what = `these tasks would start each other for ever: ${circle.join(' after ')}`;
       return refused({ code: 'conflict', what, details: [] });
     }
-    const createdAtMs = present?.createdAtMs ?? atMs;
-    state.putResource({ kind: KIND, name, labels, spec, createdAtMs, updatedAtMs: atMs });
     state.tasks.triggers.declared(name, atMs);
-    changes.changedResources.add(`${KIND}/${name}`);
-    changes.event(`task/${name}`, present ? 'changed' : 'created');
-    return ok({ effect: present ? 'changed' : 'created', name });
+    return records.store(state, declaration, atMs, changes);
   },
 
   delete(state, name, _atMs, changes) {
-    if (!state.resource(KIND, name))
-      return refused({ code: 'not_found', what: `task ${name}`, details: [] });
-    state.removeResource(KIND, name);
-    state.tasks.triggers.deleted(name);
-    changes.changedResources.add(`${KIND}/${name}`);
-    changes.event(`task/${name}`, 'is gone');
-    return ok({ effect: 'deleted', name });
+    const answer = records.remove(state, name, changes);
+    if (answer.ok) state.tasks.triggers.deleted(name);
+    return answer;
   },
 };
 

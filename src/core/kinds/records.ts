@@ -1,0 +1,61 @@
+/** The steps that the rules of most kinds share: compare, count, store and remove a record. */
+import { isEqual } from '../base/equal.ts';
+import { ok } from '../base/result.ts';
+import type { Changes, RequestAnswer } from '../orchestrator/changes.ts';
+import type { ResourceRecord } from '../orchestrator/records.ts';
+import { refuseRequest } from '../orchestrator/request-handler.ts';
+import type { OrchestratorState } from '../orchestrator/state.ts';
+
+type Declared = Pick<ResourceRecord, 'labels' | 'name' | 'spec'>;
+
+export class KindRecords {
+  readonly #kind: string;
+  readonly #singular: string;
+  readonly #max: number;
+
+  /** `max`: how many resources of the kind one orchestrator may have. */
+  constructor(kind: string, max: number) {
+    this.#kind = kind;
+    this.#singular = kind.toLowerCase();
+    this.#max = max;
+  }
+
+  /** The answer if the resource is unchanged, or one too many. Null: it may be stored. */
+  check(
+    state: OrchestratorState,
+    { labels, name, spec }: Declared,
+    present = state.resource(this.#kind, name),
+  ): RequestAnswer | null {
+    if (present && isEqual(present.spec, spec) && isEqual(present.labels, labels))
+      return ok({ effect: 'unchanged', name });
+    if (present || state.resourcesOf(this.#kind).length < this.#max) return null;
+    return refuseRequest('limit_reached', `${this.#max} ${this.#singular}s in one orchestrator`);
+  }
+
+  store(
+    state: OrchestratorState,
+    { labels, name, spec }: Declared,
+    atMs: number,
+    changes: Changes,
+    present = state.resource(this.#kind, name),
+  ): RequestAnswer {
+    const createdAtMs = present?.createdAtMs ?? atMs;
+    const effect = present ? 'changed' : 'created';
+    state.putResource({ kind: this.#kind, name, labels, spec, createdAtMs, updatedAtMs: atMs });
+    this.#announce(name, effect, changes);
+    return ok({ effect, name });
+  }
+
+  remove(state: OrchestratorState, name: string, changes: Changes): RequestAnswer {
+    if (!state.resource(this.#kind, name))
+      return refuseRequest('not_found', `${this.#singular} ${name}`);
+    state.removeResource(this.#kind, name);
+    this.#announce(name, 'is gone', changes);
+    return ok({ effect: 'deleted', name });
+  }
+
+  #announce(name: string, message: string, changes: Changes): void {
+    changes.changedResources.add(`${this.#kind}/${name}`);
+    changes.event(`${this.#singular}/${name}`, message);
+  }
+}
