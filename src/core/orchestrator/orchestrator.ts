@@ -25,7 +25,6 @@
  *  I6. A replica never sends a child a desired state older than the child already has.
  */
 
-import { unreachable } from '../base/assert.ts';
 import type { Leadership } from '../model/leadership.ts';
 import type { DesiredMessage } from '../model/messages.ts';
 import type { PeerReport } from '../model/peer-report.ts';
@@ -41,6 +40,7 @@ import { CleanupRounds } from './cleanup-rounds.ts';
 import { ClusterStatus } from './cluster-status.ts';
 import { decodeCommand } from './commands.ts';
 import { OrchestratorContext } from './context.ts';
+import { takeContextInput } from './context-inputs.ts';
 import type { OrchestratorEffect, OrchestratorInit, OrchestratorInput } from './contract.ts';
 import { DecisionRounds } from './decision-rounds.ts';
 import { FormationRounds } from './formation-rounds.ts';
@@ -240,9 +240,6 @@ export class Orchestrator {
       case 'snapshotContinued':
         this.#snapshots.continue();
         return;
-      case 'workContinued':
-        this.#context.readings.continueRound();
-        return;
       case 'entryCommitted':
         this.#entryCommitted(input.index, input.data, input.proposal);
         return;
@@ -262,21 +259,12 @@ export class Orchestrator {
       case 'childLinkClosed':
         this.#children.linkClosed(input.child);
         return;
-      case 'restartExpected':
-        this.#context.observations.restartExpected(input.child, this.#context.nowMs);
-        return;
-      case 'operatorActed':
-        this.#context.addEvent(input.event);
-        return;
       case 'peerReported':
         this.#role.peerReported?.(input.peer, input.report);
         this.#taskRounds.sessions.peerReported(input.report.tasks ?? []);
         return;
       case 'peersConnected':
         this.#role.peersConnected?.(new Set(input.peers));
-        return;
-      case 'portsClosed':
-        this.#context.published.closedHere(input.ports);
         return;
       case 'webhookAnswered':
         this.#alertRounds.webhooks.answered(input);
@@ -289,9 +277,6 @@ export class Orchestrator {
         return;
       case 'votersChanged':
         this.#formationRounds.votersChanged(input.voters);
-        return;
-      case 'gossipHeard':
-        this.#context.gossip.heard(input.verdict);
         return;
       case 'uplinkOpened':
         this.#uplinkOpened(input.session);
@@ -308,7 +293,7 @@ export class Orchestrator {
         this.#timePassed();
         return;
       default:
-        unreachable(input);
+        takeContextInput(this.#context, input);
     }
   }
 
