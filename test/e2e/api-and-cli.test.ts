@@ -329,7 +329,7 @@ describe('doctor', () => {
     expect(wrongToken.checks.get('reach')).toMatchObject({ result: 'ok' });
     expect(wrongToken.checks.get('token')).toMatchObject({
       result: 'fail',
-      advice: expect.stringContaining('tendril token list'),
+      advice: expect.stringContaining('ask an administrator for a new one'),
     });
     expect(wrongToken.exitCode).toBe(1);
 

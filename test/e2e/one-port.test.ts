@@ -114,14 +114,15 @@ test('no upgrade without a certificate', async () => {
   }
 });
 
-test('a viewer token reads all but the audit trail, and changes nothing', async () => {
+test('a viewer token reads all but users and the audit trail, and changes nothing', async () => {
   const viewer = await site.token('root', 'viewer');
   const refused: string[] = [];
   for (const { method, path, id, permission } of await operations()) {
     // With `any`, it depends on the body. src/api/access/all-routes.test.ts sends valid ones.
     if (permission === undefined || (permission === 'any' && method !== 'GET')) continue;
     // A WebSocket begins with GET.
-    const reads = method === 'GET' && !['instances.exec', 'audit.read'].includes(permission);
+    const reads =
+      method === 'GET' && !['instances.exec', 'users.read', 'audit.read'].includes(permission);
     const answer = await rawRequest(`${context.server}${path}`, {
       method,
       caPem: context.caPem,

@@ -13,7 +13,10 @@ test('an instance has the objects of its service, but only on its own node', () 
   site.node('n1');
   site.request(web({ replicas: 1, objects: uses }, 'shop'));
   const usesOf = (child: string, id: string) => objectUsesOf(site.core.state, child, id);
-  expect(usesOf('n1', 'shop-1')).toEqual(uses);
+  const objects = usesOf('n1', 'shop-1');
+  expect(objects.mayAsk('models/munich', false)).toBe(true);
+  expect(objects.mayAsk('models/garching', true)).toBe(true);
+  expect(objects.mayAsk('models/munich', true)).toBe(false);
   expect(() => usesOf('n2', 'shop-1')).toThrow('shop-1 on n2');
   expect(() => usesOf('n1', 'shop-2')).toThrow('shop-2 on n1');
 });

@@ -60,11 +60,11 @@ it('stops the instances of a large service in rounds, and forgets them all', () 
   const site = siteWith({});
   const replicas = limits.decisionsPerRound + 1;
   site.request(web({ replicas, resources: { cpu: 0.01, memory: '1Mi' } }));
-  site.pass(500); // its pause ends
+  site.pass(500);
   const before = site.entries.length;
   site.request({ type: 'deleteService', name: 'web' });
+  site.pass(500); // a large service pauses between its rounds
   expect(site.entries.length - before).toBe(3); // the request and two rounds
-  site.pass(500);
   site.obey(...NODES);
   site.pass(500);
   expect(site.core.state.services.size).toBe(0);
