@@ -232,7 +232,7 @@ longTest('a container writes an object over its socket', async () => {
   expect(parts[0]?.output).toBe('HTTP/1.1 200 OK\r\n');
 });
 
-test('a container reaches a service by its name, which other containers cannot', async () => {
+longTest('a container reaches a service by its name, which other containers cannot', async () => {
   const image = 'tendril-test/client:1';
   await engine.makeBusyboxImage(image);
   await applyFile(

@@ -164,7 +164,7 @@ longTest(
   BOUND_MS,
 );
 
-test(
+longTest(
   'with Docker it runs a container too; Ctrl-C removes all of it',
   async () => {
     const engine = await startDockerRig({ own: true });
