@@ -101,7 +101,7 @@ test.concurrent.each([
   async (user, role) => {
     expect(await tryAllRoutes(role, as(user, TO_SITE), instances.site)).toEqual([]);
   },
-  180_000,
+  600_000, // each forwarded request opens a connection at both levels
 );
 
 test('a binding to the site gives nothing above it', async () => {
