@@ -40,7 +40,7 @@ test('the instances of a lost machine run elsewhere within a minute, although no
     site
       .node(name)
       .log.slice(begin.get(name))
-      .some(({ msg }) => msg.startsWith('running on'));
+      .some(({ msg }) => msg === 'started');
   await site.until('it runs elsewhere', () => others.some(startsAnew), 60_000);
   const places = async () =>
     (await site.api('root').instances('web'))
