@@ -55,7 +55,7 @@ export function pageOf<View>(
   return { ...listing, names: listing.names.filter((name) => chosen.has(name)), next };
 }
 
-/** Sorted. It sorts few names, because most come after the last one that it has already. */
+/** The first `count` names after `after`, sorted. Most names are skipped without sorting. */
 function firstNames({ includes, names }: Listing<unknown>, after: string, count: number): string[] {
   let first: string[] = [];
   let last: string | undefined;

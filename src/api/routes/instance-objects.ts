@@ -55,7 +55,7 @@ class ObjectAccess {
     return objects.storedKey(key);
   }
 
-  /** An object that is not shared looks like one that does not exist. Rejects with `not_found`. */
+  /** Rejects with `not_found`, also if the object exists and is not shared. */
   async read(request: FastifyRequest): Promise<ObjectView> {
     const { backend } = request;
     const key = this.check(request, 'read');

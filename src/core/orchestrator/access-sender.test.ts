@@ -65,7 +65,7 @@ test('they reach each level, stay in its snapshot, and a revocation follows', ()
   expect(tokensAt(munich)).toEqual([]);
 });
 
-test('a cluster that has them gets nothing, and one that missed a change gets all', () => {
+test('a cluster gets all users again only if it has missed a change', () => {
   connect(root, 'region', region)();
   const deliver = connect(root, 'region', region);
   root.request(putUser('unbound'));

@@ -127,7 +127,7 @@ export function findChainProblem(
   if (last.number < tip.number)
     return { number: last.number + 1, what: `is missing: there were ${tip.number}` };
   if (last.number !== tip.number || last.hash !== tip.hash)
-    return { number: last.number, what: 'is not the one that was the newest' };
+    return { number: last.number, what: 'does not match the hash of the newest record' };
   if (disputed === null) return null;
   return {
     number: disputed,

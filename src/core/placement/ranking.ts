@@ -19,7 +19,7 @@ import { POLICIES } from './policies.ts';
 import type { Candidate, Demand } from './requirement.ts';
 import { before, type ScoredCandidate, scoreCandidate, seenOf } from './scoring.ts';
 
-const NOBODY: ReadonlyMap<string, string> = new Map();
+const NO_EXCLUSIONS: ReadonlyMap<string, string> = new Map();
 
 export interface RankedChoice {
   readonly child: string;
@@ -83,7 +83,7 @@ export class Ranking {
   }
 
   /** The best candidate. Null if none fits. `exclude`: as in `Requirement.exclude`. */
-  best(exclude = NOBODY): RankedChoice | null {
+  best(exclude = NO_EXCLUSIONS): RankedChoice | null {
     return this.choiceOf(this.#top(exclude), exclude);
   }
 
