@@ -64,7 +64,9 @@ describe('a cluster that is cut off from the root', () => {
     const local = await deployment.running('garching', 'local', 2);
     expect(local).toHaveLength(2);
 
-    await deployment.node('garching-1').powerCut();
+    const rebooted = deployment.node('garching-1');
+    const lost = rebooted.instances().length;
+    await rebooted.powerCut();
     await insideRunning('garching', 4, 'garching-1');
     const pids = deployment.instanceProcesses();
     expect(pids).toHaveLength(6);
@@ -87,11 +89,12 @@ describe('a cluster that is cut off from the root', () => {
     expect(after.map(({ id }) => id).sort()).toEqual(before.map(({ id }) => id).sort());
     expect(deployment.instanceProcesses()).toEqual(pids);
 
-    await deployment.node('garching-1').start();
+    // The node starts its old instances, until its orchestrator takes them away.
+    await rebooted.start();
     await nodeReady('garching', 'garching-1');
     await deployment.until(
       'no extra copy',
-      () => deployment.node('garching-1').instances().length === 0,
+      () => rebooted.log.filter(({ msg }) => msg === 'stopped and removed').length >= lost,
       10_000,
     );
     expect(deployment.instanceProcesses()).toEqual(pids);

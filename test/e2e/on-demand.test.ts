@@ -26,6 +26,12 @@ beforeAll(async () => {
   });
   for (const name of ['n2', 'n3']) await site.addReplica(name, 'root', 'voter');
   for (const name of NAMES) replicas.set(name, new ReplicaClient(await site.target(name)));
+  // A new replica announces its version with an election. A namespace needs all announcements.
+  await site.until(
+    'all replicas have announced their versions',
+    async () => (await site.cli('--context', 'n3', 'namespace', 'create', 'ready')).exitCode === 0,
+    30_000,
+  );
   await paused();
 });
 afterAll(async () => {

@@ -4,7 +4,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
-import { longTest } from '../rig/series.ts';
 
 let deployment: Deployment;
 beforeAll(async () => {
@@ -149,55 +148,52 @@ describe('an instance', () => {
 });
 
 describe('the orchestrator', () => {
-  longTest(
-    'killed several times under load keeps every acknowledged request, and restarts no instance',
-    async () => {
-      await deployment.apply('root', 'calm', { replicas: 2 });
-      await deployment.running('root', 'calm', 2);
-      const calm = processesOf('calm');
-      const acknowledged: string[] = [];
-      const refused: string[] = [];
-      let ended = false;
-      const requests = (async () => {
-        for (let number = 0; !ended; number++) {
-          const name = `stream-${number}`;
-          // The client repeats a request whose answer was lost.
-          await deployment.apply('root', name, { replicas: 0 }).then(
-            () => acknowledged.push(name),
-            (error: Error) => refused.push(`${name}: ${error.message}`),
-          );
-        }
-      })();
-      for (let round = 1; round <= 4; round++) {
-        const enough = acknowledged.length + round * 3;
-        await deployment.until(
-          'requests are acknowledged',
-          () => acknowledged.length >= enough,
-          10_000,
+  test('killed several times under load keeps every acknowledged request, and restarts no instance', async () => {
+    await deployment.apply('root', 'calm', { replicas: 2 });
+    await deployment.running('root', 'calm', 2);
+    const calm = processesOf('calm');
+    const acknowledged: string[] = [];
+    const refused: string[] = [];
+    let ended = false;
+    const requests = (async () => {
+      for (let number = 0; !ended; number++) {
+        const name = `stream-${number}`;
+        // The client repeats a request whose answer was lost.
+        await deployment.apply('root', name, { replicas: 0 }).then(
+          () => acknowledged.push(name),
+          (error: Error) => refused.push(`${name}: ${error.message}`),
         );
-        await deployment.root.kill();
-        await deployment.root.start();
       }
-      const enough = acknowledged.length + 5;
+    })();
+    for (let round = 1; round <= 4; round++) {
+      const enough = acknowledged.length + round * 3;
       await deployment.until(
-        'requests are acknowledged at last',
+        'requests are acknowledged',
         () => acknowledged.length >= enough,
-        20_000,
+        10_000,
       );
-      ended = true;
-      await requests;
+      await deployment.root.kill();
+      await deployment.root.start();
+    }
+    const enough = acknowledged.length + 5;
+    await deployment.until(
+      'requests are acknowledged at last',
+      () => acknowledged.length >= enough,
+      20_000,
+    );
+    ended = true;
+    await requests;
 
-      const there = (await deployment.api('root').services()).map(({ name }) => name);
-      expect(there).toEqual(expect.arrayContaining(acknowledged));
-      await ready('root-1');
-      await ready('root-2');
-      const after = await deployment.running('root', 'calm', 2);
-      expect(after.map(({ restarts }) => restarts)).toEqual([0, 0]);
-      expect(processesOf('calm')).toEqual(calm);
-      for (const name of there) if (name !== 'calm') await deployment.remove('root', name);
-      await deployment.remove('root', 'calm');
-    },
-  );
+    const there = (await deployment.api('root').services()).map(({ name }) => name);
+    expect(there).toEqual(expect.arrayContaining(acknowledged));
+    await ready('root-1');
+    await ready('root-2');
+    const after = await deployment.running('root', 'calm', 2);
+    expect(after.map(({ restarts }) => restarts)).toEqual([0, 0]);
+    expect(processesOf('calm')).toEqual(calm);
+    for (const name of there) if (name !== 'calm') await deployment.remove('root', name);
+    await deployment.remove('root', 'calm');
+  });
 });
 
 describe('the machine', () => {
