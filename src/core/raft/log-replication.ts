@@ -11,7 +11,7 @@ import type { Reads } from './reads.ts';
 import type { ReplicaState } from './replica-state.ts';
 import type { SnapshotSender } from './snapshot-sender.ts';
 
-/** If the election timeout changes by more than this fraction, idle followers are told. */
+/** If the election timeout changes by more than this fraction, the leader tells idle followers. */
 const TIMEOUT_CHANGE_MAX = 0.1;
 
 const NO_DATA = new Uint8Array(0);
