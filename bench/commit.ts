@@ -139,7 +139,9 @@ async function measureRun(
   { logProgress }: BenchContext,
 ): Promise<CommitResult> {
   const measure = async () => {
-    const placed = await withLog(true, (log) => place(log, load));
+    const placed = await withLog(true, (log) =>
+      new PlacementDriver(log, load.policy).place(load.services),
+    );
     const logSeconds = await withLog(false, (log) => appendAll(log, placed.entries));
     return {
       placementsPerSecond: PLACEMENTS / placed.seconds,
@@ -149,12 +151,6 @@ async function measureRun(
   };
   const { outcome, repeats } = await repeatIfFailed(measure, logProgress);
   return { ...outcome, repeats };
-}
-
-async function place(log: Log, load: Load) {
-  const driver = new PlacementDriver(log, load.policy);
-  await driver.open();
-  return driver.place(load.services);
 }
 
 const withOneReplica: WithLog = async (_, use) => {

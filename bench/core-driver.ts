@@ -3,6 +3,7 @@
  * connected and send a heartbeat every second.
  */
 import { performance } from 'node:perf_hooks';
+import { setTimeout as delay } from 'node:timers/promises';
 import { systemClock } from '../src/adapters/system-clock/clock.ts';
 import { InputQueue } from '../src/async/input-queue.ts';
 import { assert } from '../src/core/base/assert.ts';
@@ -11,7 +12,7 @@ import { Prng } from '../src/core/base/prng.ts';
 import { textHash } from '../src/core/base/text-hash.ts';
 import { summaryOfNode } from '../src/core/capacity/summaries.ts';
 import { withFeatures } from '../src/core/model/features.ts';
-import type { DesiredMessage, Hello } from '../src/core/model/messages.ts';
+import type { DesiredMessage, Hello, Report } from '../src/core/model/messages.ts';
 import type { ClientRequest } from '../src/core/model/requests.ts';
 import type { PlacementPolicyName } from '../src/core/model/service.ts';
 import type { Summary } from '../src/core/model/summary.ts';
@@ -27,6 +28,8 @@ import { StepPacer } from '../src/drivers/step-pacer.ts';
 import type { Log } from '../src/ports/log.ts';
 
 const TICK_MS = 500;
+/** Children connect in groups, so that the leader can send its own heartbeats between them. */
+const CHILDREN_PER_TURN = 200;
 const MIB = 2 ** 20;
 
 export function orchestratorInit(policy: PlacementPolicyName): OrchestratorInit {
@@ -117,6 +120,7 @@ export class CoreDriver {
   #entries: Uint8Array[] = [];
   #longestStepMs = 0;
   #answeredCount = 0;
+  #isClosed = false;
   #awaited: {
     readonly isMet: () => boolean;
     readonly resolve: () => void;
@@ -131,7 +135,7 @@ export class CoreDriver {
       clock: systemClock,
       log,
       take: (input) => this.#step(input),
-      onFailure: (error) => assert(false, error.message),
+      onFailure: (error) => assert(this.#isClosed, error.message),
     });
   }
 
@@ -144,9 +148,19 @@ export class CoreDriver {
     return this.#answeredCount;
   }
 
-  /** Opens the log, then registers and connects all children. */
-  async open(): Promise<void> {
-    const { children } = this.#options;
+  /** Opens the log and connects all children. The core stops when `use` has ended. */
+  async run<T>(use: () => Promise<T>): Promise<T> {
+    try {
+      await this.#open();
+      await this.#connectChildren();
+      return await use();
+    } finally {
+      this.#isClosed = true;
+      this.#pacer.close();
+    }
+  }
+
+  async #open(): Promise<void> {
     const ready = this.#until(() => this.core.state.epoch !== '');
     await this.#log.open({
       restored: () => assert(false, 'the directory is new'),
@@ -160,12 +174,22 @@ export class CoreDriver {
       failed: (error) => assert(false, error.message),
     });
     await ready;
-    const registered = this.#until(() => this.core.state.children.size === children);
-    const names = Array.from({ length: children }, (_, index) => `n${index}`);
-    for (const [ticket, request] of registrationsOf(names).entries()) this.request(ticket, request);
-    await registered;
-    for (const child of names)
+  }
+
+  async #connectChildren(): Promise<void> {
+    const names = Array.from({ length: this.#options.children }, (_, index) => `n${index}`);
+    const requests = registrationsOf(names);
+    for (let from = 0; from < requests.length; from += CHILDREN_PER_TURN) {
+      const group = requests.slice(from, from + CHILDREN_PER_TURN);
+      const answered = this.#until(() => this.#answeredCount === from + group.length);
+      for (const [at, request] of group.entries()) this.request(from + at, request);
+      await answered;
+    }
+    for (const [at, child] of names.entries()) {
       this.#step({ type: 'childMessageReceived', child, message: helloOf(child) });
+      if (at % CHILDREN_PER_TURN === 0) await delay(1);
+    }
+    assert(this.core.leads, 'the leadership was lost');
   }
 
   /** The time from the first request until `isMet`. Heartbeats continue meanwhile. */
@@ -190,8 +214,10 @@ export class CoreDriver {
   report(child: string, tasks?: TaskReport[]): void {
     const sequence = (this.#sequences.get(child) ?? 0) + 1;
     this.#sequences.set(child, sequence);
-    const report = { type: 'report', session: child, sequence, version: 0 } as const;
-    const message = { ...report, changed: [], gone: [], tasks };
+    const message: Report = {
+      ...{ type: 'report', session: child, sequence, version: 0 },
+      ...{ changed: [], gone: [], tasks },
+    };
     this.#step({ type: 'childMessageReceived', child, message });
   }
 
@@ -210,6 +236,7 @@ export class CoreDriver {
   }
 
   #step(input: OrchestratorInput): void {
+    if (this.#isClosed) return;
     if (this.#inputs.take(input) && this.#awaited?.isMet()) this.#awaited.resolve();
   }
 

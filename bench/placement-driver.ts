@@ -22,15 +22,13 @@ export class PlacementDriver {
     });
   }
 
-  open(): Promise<void> {
-    return this.#driver.open();
-  }
-
   async place(services: number): Promise<CoreTimes & { readonly entries: readonly Uint8Array[] }> {
     const driver = this.#driver;
-    const times = await driver.measure(
-      () => this.#requestServices(services),
-      () => this.#sentInstances.size === PLACEMENTS && driver.answeredCount === services,
+    const times = await driver.run(() =>
+      driver.measure(
+        () => this.#requestServices(services),
+        () => this.#sentInstances.size === PLACEMENTS && driver.answeredCount === services,
+      ),
     );
     assert(
       [...driver.core.state.instances.values()].every(({ child }) => child !== null),

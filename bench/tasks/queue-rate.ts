@@ -24,10 +24,11 @@ export function measureQueue(voters: number): Promise<CoreTimes> {
         if (results.length > 0) setImmediate(() => driver.report(child, results));
       },
     });
-    await driver.open();
-    return driver.measure(
-      () => submitAll(driver),
-      () => recorded.size === QUEUED_TASKS,
+    return driver.run(() =>
+      driver.measure(
+        () => submitAll(driver),
+        () => recorded.size === QUEUED_TASKS,
+      ),
     );
   });
 }
