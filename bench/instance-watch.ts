@@ -2,6 +2,7 @@
  * Watches the instances of an orchestrator over its API, and records when a condition becomes true.
  */
 import type { ApiClient } from '../src/cli/api/api-client.ts';
+import { StreamBroken } from '../src/cli/api/failures.ts';
 import type { InstanceView } from '../src/core/model/views.ts';
 
 type Condition = (instances: readonly InstanceView[]) => boolean;
@@ -21,7 +22,7 @@ export class InstanceWatch {
   static async open(client: ApiClient): Promise<InstanceWatch> {
     const watch = new InstanceWatch();
     await new Promise<void>((resolve, reject) => {
-      watch.#follow(client, resolve).then(() => reject(new Error('the watch ended')), reject);
+      watch.#follow(client, resolve).catch(reject);
     });
     return watch;
   }
@@ -68,14 +69,29 @@ export class InstanceWatch {
   }
 
   async #follow(client: ApiClient, onSynced: () => void): Promise<void> {
-    for await (const message of client.watch(['instance'])) {
+    for (let again = false; ; again = true) {
+      try {
+        await this.#read(client.watch(['instance'], { again }), onSynced);
+      } catch (error) {
+        // The client gives up a quiet stream if an overloaded orchestrator misses a health check.
+        if (!(error instanceof StreamBroken)) throw error;
+      }
+    }
+  }
+
+  async #read(messages: ReturnType<ApiClient['watch']>, onSynced: () => void): Promise<void> {
+    let isSynced = false;
+    this.#instances.clear();
+    for await (const message of messages) {
       const atMs = performance.now();
-      if (message.kind === 'synced') onSynced();
-      else if (message.kind === 'instance') {
+      if (message.kind === 'synced') {
+        isSynced = true;
+        onSynced();
+      } else if (message.kind === 'instance') {
         if (message.view === null) this.#instances.delete(message.name);
         else this.#instances.set(message.name, message.view);
       }
-      for (const waiter of this.#waiters) {
+      for (const waiter of isSynced ? this.#waiters : []) {
         if (!waiter.isMet()) continue;
         this.#waiters.delete(waiter);
         waiter.resolve(atMs);

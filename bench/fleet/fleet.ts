@@ -67,21 +67,22 @@ async function measureFleet(
   logProgress(`a bare loop starts ${count} programs`);
   const bare = await startBare(count);
   logProgress(`Tendril starts ${count} instances`);
-  const watch = await InstanceWatch.open(site.api('root'));
   const services = splitIntoServices(count);
-  const tendril = await startServices(site, watch, services, count);
+  const tendril = await startServices(site, services, count);
+  const [tendrilS, bareS] = [secondsOf(tendril), secondsOf(bare)];
+  logProgress(`${tendrilS.toFixed(1)} s; the bare loop took ${bareS.toFixed(1)} s`);
+  await waitUntilSettled(site, count);
+  const watch = await InstanceWatch.open(site.api('root'));
   context.savePlot('fleet', PLOT_TITLE, plotOf(tendril, bare, count));
 
   const killed = workers.filter((_, at) => at % 10 === 0);
   killedIds.push(...killed.flatMap(({ uid }) => uid ?? []));
-  await delay(SETTLE_MS / 2);
   logProgress(`kills ${killed.length} workers`);
   const replacedMs = await killWorkers(site, watch, services, killed);
   const silent = workers.filter(hasLostLink).length;
   logProgress('removes the instances');
   await removeServices(site, watch, services, killed);
 
-  const [tendrilS, bareS] = [secondsOf(tendril), secondsOf(bare)];
   const started = `${count} instances run`;
   return [
     figure({ name: `${names.length} workers start and join`, unit: 's' }, [joinMs / 1_000]),
@@ -158,14 +159,9 @@ function splitIntoServices(count: number): Services {
   return services;
 }
 
-async function startServices(
-  site: Deployment,
-  watch: InstanceWatch,
-  services: Services,
-  count: number,
-): Promise<Progress> {
+function startServices(site: Deployment, services: Services, count: number): Promise<Progress> {
   const sleepers = new Sleepers();
-  const progress = await followStart(sleepers, count, async () => {
+  return followStart(sleepers, count, async () => {
     for (const [name, replicas] of services)
       await site.apply('root', name, {
         replicas,
@@ -173,8 +169,16 @@ async function startServices(
         resources: RESOURCES,
       });
   });
-  for (const [name, replicas] of services) await watch.untilRunning(name, replicas, TIMEOUT_MS);
-  return progress;
+}
+
+/** Also until the extra instances of falsely silent workers have ended. */
+async function waitUntilSettled(site: Deployment, count: number): Promise<void> {
+  const isSettled = async () => {
+    await delay(SETTLE_MS / 2);
+    const instances = await site.api('root').instances();
+    return instances.length === count && instances.every(({ state }) => state === 'RUNNING');
+  };
+  await site.until(`exactly ${count} instances run`, isSettled, TIMEOUT_MS);
 }
 
 async function followStart(
