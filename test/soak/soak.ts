@@ -18,6 +18,7 @@ import { Deployment } from '../rig/deployment.ts';
 import { removeInstanceGroups } from '../rig/instance-processes.ts';
 import { chooseFault, healFault, injectFault } from './faults.ts';
 import { SAMPLES_MIN } from './growth.ts';
+import { collectGarbage, HEAP_ENV } from './heap.ts';
 import { SoakSamples } from './samples.ts';
 import { growTree } from './tree.ts';
 import { ACTIONS, Workload } from './workload.ts';
@@ -28,11 +29,6 @@ const PAUSE_MS_MIN = 4_000;
 const PAUSE_MS_MAX = 30_000;
 /** Some faults are over before a node counts as silent, and some last longer. */
 const FAULT_MS_MAX = 8_000;
-/**
- * V8 lets the young generation of an orchestrator grow to 32 MB, over hours if it has little work.
- * That would look like a leak. Objects that leak are in the old generation.
- */
-const HEAP = { NODE_OPTIONS: '--max-semi-space-size=1' };
 
 export interface SoakInit {
   readonly seed: number;
@@ -50,7 +46,7 @@ export async function soak(init: SoakInit): Promise<void> {
   const { directory, program } = init;
   mkdirSync(join(directory, 'logs'));
   mkdirSync(join(directory, 'nodes'));
-  const site = new Deployment(join(directory, 'nodes'), { program: () => program, env: HEAP });
+  const site = new Deployment(join(directory, 'nodes'), { program: () => program, env: HEAP_ENV });
   try {
     await growTree(site);
     await runRounds(site, init);
@@ -85,6 +81,7 @@ async function runRounds(site: Deployment, init: SoakInit): Promise<void> {
       throw error;
     });
     checkProcesses(site);
+    for (const node of site.processes.values()) collectGarbage(node);
     const aheadMs = cpuMs() / CPU_SHARE - elapsedMs();
     await delay(Math.min(Math.max(aheadMs, PAUSE_MS_MIN), PAUSE_MS_MAX));
     checkProcesses(site);
