@@ -27,6 +27,7 @@ spec:
   ports: [{ containerPort: 80 }]
   resources: { cpu: 1, memory: ${LINUX_MEMORY} }
   stopGrace: 1h
+  disconnect: { lostAfter: 1h } # a busy machine restarts the node slowly
 `;
 
 test('a guest serves HTTP, outlives tendril, and stops at its power button', async () => {
