@@ -21,6 +21,9 @@ export default defineConfig({
           name: 'deployments',
           include: ['test/**/*.test.ts'],
           exclude: isLong ? [] : ['test/long/**'],
+          // A process for each file would load the sources again. Some long tests change the
+          // environment of their process.
+          isolate: isLong,
         },
       },
       {

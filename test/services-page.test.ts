@@ -74,6 +74,7 @@ function* fieldsOf(schema: JsonSchema, path: string): Generator<string> {
 
 test('every field stands on the page, and no other', () => {
   const schema = z.toJSONSchema(serviceSchema, {
+    metadata: z.registry(), // the API names schemas in the global registry, which causes `$ref`
     io: 'input',
     unrepresentable: 'any',
   }) as JsonSchema;

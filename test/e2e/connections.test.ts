@@ -274,27 +274,30 @@ test('a service without instances starts one for its first connection', async ()
   );
 });
 
-test('nodes of one network connect directly, also while their orchestrators are away', async () => {
-  const log = join(site.directory, 'answers');
-  await writeFile(log, '');
-  await chmod(log, 0o666);
-  await apply('cache', { ...server, placement: { node: 'garching-1' } });
-  const placement = { node: 'garching-2' };
-  await apply('direct', { ...clientOf('cache', 'cache:80'), env: { LOG: log }, placement });
-  await site.until(
-    'they are connected directly',
-    async () =>
-      / direct /.test(
-        (await site.cli('--context', 'root', 'describe', 'service', 'direct')).stdout,
-      ),
-    20_000,
-  );
-  for (const name of ['root', 'garching']) await site.node(name).kill();
-  const before = (await readFile(log, 'utf8')).length;
-  await site.until(
-    'new connections succeed',
-    async () => (await readFile(log, 'utf8')).slice(before).includes('garching-1\n'),
-    10_000,
-  );
-  for (const name of ['root', 'garching']) await site.node(name).start();
-});
+longTest(
+  'nodes of one network connect directly, also while their orchestrators are away',
+  async () => {
+    const log = join(site.directory, 'answers');
+    await writeFile(log, '');
+    await chmod(log, 0o666);
+    await apply('cache', { ...server, placement: { node: 'garching-1' } });
+    const placement = { node: 'garching-2' };
+    await apply('direct', { ...clientOf('cache', 'cache:80'), env: { LOG: log }, placement });
+    await site.until(
+      'they are connected directly',
+      async () =>
+        / direct /.test(
+          (await site.cli('--context', 'root', 'describe', 'service', 'direct')).stdout,
+        ),
+      20_000,
+    );
+    for (const name of ['root', 'garching']) await site.node(name).kill();
+    const before = (await readFile(log, 'utf8')).length;
+    await site.until(
+      'new connections succeed',
+      async () => (await readFile(log, 'utf8')).slice(before).includes('garching-1\n'),
+      10_000,
+    );
+    for (const name of ['root', 'garching']) await site.node(name).start();
+  },
+);
