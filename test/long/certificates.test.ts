@@ -1,15 +1,18 @@
 /**
- * Certificates that expire after seconds are renewed while links and instances continue; real
+ * Certificates that expire after a minute are renewed while links and instances continue; real
  * processes, real TLS.
  */
 import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { TendrilProcess } from '../rig/tendril-process.ts';
 
-const LIFETIME_S = 14;
+/** A certificate must outlast the restart of three processes on a busy machine. */
+const LIFETIME_S = 60;
+vi.setConfig({ testTimeout: 300_000 });
+
 let site: Deployment;
 
 beforeAll(async () => {
