@@ -171,7 +171,7 @@ function startServices(site: Deployment, services: Services, count: number): Pro
   });
 }
 
-/** Also until the extra instances of falsely silent workers have ended. */
+/** Falsely silent workers leave extra instances, which have to end before the next measurement. */
 async function waitUntilSettled(site: Deployment, count: number): Promise<void> {
   const isSettled = async () => {
     await delay(SETTLE_MS / 2);
