@@ -36,10 +36,12 @@ function run(seed: number) {
 }
 
 const NODES_PER_CLUSTER = series(20, 50);
+/** The limit of a hang. The slowest seed of the long series needs 30 s of a core. */
+const TEST_MS = series(120_000, 600_000);
 
 const runOnce = once(run);
 
-describe('a deployment with any faults', () => {
+describe('a deployment with any faults', { timeout: TEST_MS }, () => {
   const fired = new Set<string>();
   const total = { judged: 0, requests: 0 };
 
