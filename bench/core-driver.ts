@@ -215,8 +215,13 @@ export class CoreDriver {
     const sequence = (this.#sequences.get(child) ?? 0) + 1;
     this.#sequences.set(child, sequence);
     const message: Report = {
-      ...{ type: 'report', session: child, sequence, version: 0 },
-      ...{ changed: [], gone: [], tasks },
+      type: 'report',
+      session: child,
+      sequence,
+      version: 0,
+      changed: [],
+      gone: [],
+      tasks,
     };
     this.#step({ type: 'childMessageReceived', child, message });
   }

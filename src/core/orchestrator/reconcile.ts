@@ -158,6 +158,7 @@ function unplaceRefused(plan: ServicePlan): void {
 
 function keepUsedVolumes(plan: ServicePlan): void {
   const { observations, state } = plan.context;
+  if (![...plan.service.specs.values()].some(({ volumes }) => volumes.length > 0)) return;
   for (const instance of plan.kept) {
     if (unusedVolumes(state, instance).length === 0) continue;
     if (observations.reportOf(instance)?.state === 'RUNNING')
@@ -186,10 +187,7 @@ function beginMoves(plan: ServicePlan): void {
     const givesUp = instance.move !== null && hasMoveFailed(plan, instance.move, successor);
     const move = givesUp ? null : instance.move;
     if (givesUp) plan.decisions.push({ do: 'giveUpMove', instance: instance.id });
-    // An instance that is bound to one child cannot move; matchPlaces ends it.
-    const canLeave = (plan.placeOf(instance) ?? OWN_NODES) === OWN_NODES && !plan.isBound(instance);
-    const moves =
-      canLeave && instance.child !== null && (move !== null || plan.isDraining(instance));
+    const moves = (move !== null || plan.isDraining(instance)) && canMove(plan, instance);
     if (moves && !successor && plan.mayPlaceMore)
       plan.create(instance, { target: move?.target ?? null, avoid: instance.child });
     // The move was given up, or the node is no longer drained. A successor that was created for it
@@ -198,6 +196,12 @@ function beginMoves(plan: ServicePlan): void {
       instance.generation !== generation && successor?.target === null && successor.avoid === null;
     if (!moves && !updates && successor && !plan.isReady(successor)) plan.dropSuccessorOf(instance);
   }
+}
+
+/** An instance that is bound to one child cannot move; matchPlaces ends it. */
+function canMove(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const hasOwnPlace = (plan.placeOf(instance) ?? OWN_NODES) !== OWN_NODES;
+  return instance.child !== null && !hasOwnPlace && !plan.isBound(instance);
 }
 
 /** Whether no place was found in time, or the successor fails where it was placed. */
@@ -262,15 +266,13 @@ function doesCount(plan: ServicePlan, instance: InstanceRecord): boolean {
 
 function placeWaiting(plan: ServicePlan): void {
   const { state } = plan.context;
+  const service = plan.service.key;
   for (const instance of plan.kept) {
-    if (!plan.mayPlaceMore) return;
     const { addition, avoid, child, id, replaces, target } = instance;
-    const place = plan.placeOf(instance);
     if (child !== null || plan.stopped.has(id) || plan.unplaced.has(id)) continue;
-    const request = {
-      ...{ service: plan.service.key, instance: id, replaces },
-      ...{ target, avoid, place, addition },
-    };
+    if (!plan.mayPlaceMore) return;
+    const place = plan.placeOf(instance);
+    const request = { service, instance: id, replaces, target, avoid, place, addition };
     const found = plan.context.findPlace(state.specOf(instance), request);
     if (found)
       plan.decisions.push({ do: 'place', instance: id, child: found.child, seen: found.facts });

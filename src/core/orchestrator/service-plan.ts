@@ -253,24 +253,29 @@ export class ServicePlan {
       target = null,
       avoid = null,
       addition = this.#additionFor(replaces),
-      ...given
+      generation = this.#generationFor(replaces),
+      place = replaces ? this.placeOf(replaces) : undefined,
+      isLive,
     }: NewInstance = {},
   ): void {
     const { key, specs } = this.service;
-    const generation = given.generation ?? this.#generationFor(replaces);
-    const place = given.place ?? (replaces ? this.placeOf(replaces) : undefined);
     const { id, number } = this.#nextInstance();
     // The target may be another node of the cluster that has the instance now.
     const effectiveAvoid =
       target !== null && (target.cluster !== null || target.node !== null) ? null : avoid;
     const request = {
-      ...{ service: key, instance: id, replaces: replaces?.id ?? null },
-      ...{ target, avoid: effectiveAvoid, place, addition },
+      service: key,
+      instance: id,
+      replaces: replaces?.id ?? null,
+      target,
+      avoid: effectiveAvoid,
+      place,
+      addition,
     };
     const found = this.context.findPlace(must(specs.get(generation), 'spec'), request);
     if (!found && this.context.isAwaitingScores()) return;
     const numbers = { number, generation, replaces: replaces?.id ?? null };
-    this.#decideCreation(request, found, numbers, given.isLive);
+    this.#decideCreation(request, found, numbers, isLive);
     if (replaces) this.replacedNow.add(replaces.id);
     this.created += 1;
   }
@@ -332,9 +337,10 @@ export class ServicePlan {
 
   /** Before a canary is promoted, only the canary itself has the new version. */
   #generationFor(replaces: InstanceRecord | null): number {
-    const old = replaces ?? this.kept.find((one) => !this.hasPresentVersion(one));
     const { generation } = this.service;
-    return this.isCanaryWaiting ? (old?.generation ?? generation) : generation;
+    if (!this.isCanaryWaiting) return generation;
+    const old = replaces ?? this.kept.find((one) => !this.hasPresentVersion(one));
+    return old?.generation ?? generation;
   }
 
   /** R8. */
