@@ -33,3 +33,19 @@ it('limits the heartbeats of many nodes, and takes only the lost node for silent
   expect(await heartbeatsPerSecond()).toBeGreaterThan(0.9 * s.world.nodes.length);
   expect(silent()).toEqual(['child/n1']);
 }, 120_000);
+
+it.each([6, 12, 20])('moves nothing when the orchestrator is cut off for %i s', async (seconds) => {
+  const s = await Scenario.boot({ clusters: 0 }, 12);
+  await s.apply('web', { replicas: 24 });
+  await s.settled();
+  const ids = s.ids('web');
+  for (const { name } of s.world.nodes) s.cutOff(name);
+  await s.world.run(seconds * SECOND);
+  for (const { name } of s.world.nodes) {
+    s.reconnect(name);
+    await s.world.run(200);
+  }
+  await s.settled();
+  expect(s.ids('web')).toEqual(ids);
+  expect(s.starts()).toBe(24);
+});

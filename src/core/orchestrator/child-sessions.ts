@@ -28,6 +28,7 @@ import { noteFailure, noteReport } from './instance-events.ts';
 import type { LeadershipRole } from './leadership-role.ts';
 import { NodeContentsSender } from './node-contents.ts';
 import { endSession, type ObservedChild } from './observed-child.ts';
+import { findOutage, OUTAGE_GRACE_MS, OUTAGE_NODES_MIN } from './outages.ts';
 import type { ChildState } from './records.ts';
 import type { TaskSessions } from './task-sessions.ts';
 
@@ -40,6 +41,8 @@ export class ChildSessions {
   readonly #hellos: HelloParts;
   /** Children whose heartbeat is overdue. */
   readonly #late = new Set<string>();
+  /** Whether the last tick has found an outage. Each outage gets one event. */
+  #isOutageSpreading = false;
   /** The interval of the heartbeats, except where services need a shorter one. */
   #heartbeatMs = HEARTBEAT_MS;
 
@@ -323,6 +326,7 @@ export class ChildSessions {
       // A service may tolerate less than the time after which a child is silent. So its instances
       // are checked from the first missed heartbeat on.
       const late = isLate(link, nowMs);
+      if (!late && link.session !== null) link.isInOutage = false;
       if (!late && !this.#late.delete(child)) continue;
       if (late) this.#late.add(child);
       if (isSilent(link, nowMs) && link.session !== null && link.via === null) {
@@ -334,6 +338,21 @@ export class ChildSessions {
       }
       for (const { service } of state.instancesOn(child)) feed.serviceDue(service);
     }
+    this.#noticeOutage();
+  }
+
+  #noticeOutage(): void {
+    const { nowMs, observations, state } = this.#context;
+    const isPossible = this.#late.size >= OUTAGE_NODES_MIN;
+    const links = isPossible ? findOutage(state, observations.children, nowMs) : [];
+    for (const link of links) link.isInOutage = true;
+    if (links.length > 0 && !this.#isOutageSpreading)
+      this.#context.addEvent({
+        level: 'warning',
+        subject: 'orchestrator',
+        message: `most nodes are late: replacements would wait ${OUTAGE_GRACE_MS / 1000} s longer`,
+      });
+    this.#isOutageSpreading = links.length > 0;
   }
 
   #disconnect(child: string): void {

@@ -9,6 +9,7 @@ import { ChangeFeed } from './change-feed.ts';
 import type { NewEvent } from './changes.ts';
 import { ClusterGossip } from './cluster-gossip.ts';
 import type { OrchestratorEffect, OrchestratorInit } from './contract.ts';
+import { isSilent } from './failure-detection.ts';
 import { GroupFeatures } from './group-features.ts';
 import { NodeUses } from './node-uses.ts';
 import { Observations } from './observations.ts';
@@ -45,6 +46,8 @@ export class OrchestratorContext {
   /** By ScalingPolicy. */
   readonly scaling = new Map<string, ScalingStatus>();
   isParentConnected = false;
+  /** Whether the timer of the last tick was late. */
+  isOverloaded = false;
   leadership: Leadership = { leads: false, term: 0, leader: null };
   /** The time of the present input. */
   nowMs = 0;
@@ -111,14 +114,19 @@ export class OrchestratorContext {
 
   /**
    * An overloaded orchestrator has no gap between its steps, but it reads each link rarely, and its
-   * timers are late. Heartbeats may be waiting unread, so that time is no silence (I4).
+   * timers are late. Heartbeats and new connections may be waiting unread, so that time is no
+   * silence (I4).
    */
-  excuseChildren(lateMs: number): void {
+  noteLateness(lateMs: number): void {
+    this.isOverloaded = lateMs > TIMER_LATENESS_MS;
     const busyMs = lateMs - this.#gapsMs;
     this.#gapsMs = 0;
     if (busyMs <= TIMER_LATENESS_MS) return;
-    for (const link of this.observations.children.values())
-      if (link.session !== null) link.lastHeardMs = Math.min(this.nowMs, link.lastHeardMs + busyMs);
+    const busySinceMs = this.nowMs - busyMs;
+    for (const link of this.observations.children.values()) {
+      const isAwaited = link.session !== null || link.isInOutage || !isSilent(link, busySinceMs);
+      if (isAwaited) link.lastHeardMs = Math.min(this.nowMs, link.lastHeardMs + busyMs);
+    }
   }
 
   viewContext(nowMs: number, refusals: ViewContext['refusals']): ViewContext {

@@ -89,11 +89,12 @@ describe('an orchestrator with many children', () => {
     site.request(web({ replicas: 1 }));
     const name = nodeOf(site, 'web-1');
     site.report(name, [reportOf('web-1', 'RUNNING')]);
-    site.pass(2_000);
+    const others = [...site.core.state.children.keys()].filter((other) => other !== name);
+    site.pass(2_000, ...others);
     site.step({ type: 'childLinkClosed', child: name });
-    site.pass(3_000);
+    site.pass(3_000, ...others);
     expect(site.states()['web-1']).toBe('RUNNING');
-    site.pass(500);
+    site.pass(500, ...others);
     expect(site.states()['web-1']).toBe('LOST');
   });
 });

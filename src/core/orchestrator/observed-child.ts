@@ -49,6 +49,8 @@ export interface ObservedChild {
   sentHeartbeatMs: number;
   /** Until then it restarts for an upgrade, so its work is not lost (ADR 0035, UP5). */
   restartEndsMs: number;
+  /** It fell silent together with most other nodes (outages.ts), and has not returned. */
+  isInOutage: boolean;
   /** Whether it has connected since this replica began to observe. */
   hasConnected: boolean;
   /** On demand: the replica that has its session. Null if that is this one. */
@@ -80,6 +82,7 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
     heartbeatMs: HEARTBEAT_MS,
     sentHeartbeatMs: HEARTBEAT_MS,
     restartEndsMs: -Infinity,
+    isInOutage: false,
     hasConnected: false,
     via: null,
     isMissed: false,

@@ -104,6 +104,24 @@ describe('an orchestrator', () => {
     expect(site.states()['web-1']).toBe('LOST');
   });
 
+  it('gives a node time to connect again while it is overloaded itself (I4)', () => {
+    const site = new TestOrchestrator();
+    site.node('n1');
+    site.request(web({ replicas: 1 }));
+    site.obey('n1');
+    site.node('n2');
+    site.step({ type: 'childLinkClosed', child: 'n1' });
+    for (let second = 0; second < 5; second++) {
+      site.nowMs += 1_000;
+      site.report('n2');
+    }
+    site.step({ type: 'timePassed', lateMs: 4_500 });
+    site.pass(3_000, 'n2');
+    expect(site.states()).toEqual({ 'web-1': 'RUNNING' });
+    site.pass(1_000, 'n2');
+    expect(site.states()['web-1']).toBe('LOST');
+  });
+
   it('gives children that it has not heard since its own start the time that their pauses between dials may take', () => {
     const site = new TestOrchestrator();
     site.node('n1');

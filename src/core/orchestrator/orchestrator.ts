@@ -289,7 +289,7 @@ export class Orchestrator {
         this.#parent.closed();
         return;
       case 'timePassed':
-        this.#context.excuseChildren(input.lateMs ?? 0);
+        this.#context.noteLateness(input.lateMs ?? 0);
         this.#timePassed();
         return;
       default:

@@ -29,6 +29,7 @@ import { must } from '../base/assert.ts';
 import type { Decision } from './commands.ts';
 import { isSilent, lostAfterMs } from './failure-detection.ts';
 import { advanceLiveMoves } from './live-moves.ts';
+import { outageGraceMs } from './outages.ts';
 import { isForEachPlace, matchPlaces, OWN_NODES } from './places.ts';
 import {
   assignedVersion,
@@ -112,7 +113,8 @@ function markLost(plan: ServicePlan): void {
     const heard = link.session !== null && !isSilent(link, nowMs);
     if (heard && !instance.lost) continue;
     const kind = must(state.children.get(instance.child), 'child').record.kind;
-    const lostMs = state.specOf(instance).disconnect.lostAfter ?? lostAfterMs(kind, link);
+    const spec = state.specOf(instance);
+    const lostMs = spec.disconnect.lostAfter ?? lostAfterMs(kind, link) + outageGraceMs(link, spec);
     const patienceMs = link.hasConnected ? lostMs : Math.max(lostMs, unseenLostAfterMs);
     const silent = !heard && nowMs - link.lastHeardMs > patienceMs;
     if (silent && !instance.lost && nowMs >= link.restartEndsMs) {

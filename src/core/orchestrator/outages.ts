@@ -1,0 +1,48 @@
+/**
+ * An outage: most nodes miss their heartbeats at the same time. The usual cause is the link or the
+ * machine of the orchestrator, so their instances still run. Replacements would overload the first
+ * nodes that return (ADR 0047).
+ */
+import type { ServiceSpec } from '../model/service.ts';
+import { HEARTBEAT_MS, isLate, isSilent } from './failure-detection.ts';
+import type { ObservedChild } from './observed-child.ts';
+import type { OrchestratorState } from './state.ts';
+
+/** Longer than the longest back-off of a node (22 s), so each node can try to connect again. */
+export const OUTAGE_GRACE_MS = 30_000;
+/** A few nodes can fail together for other reasons, and their replacements are little work. */
+export const OUTAGE_NODES_MIN = 5;
+const RECENT_MS = 2 * HEARTBEAT_MS;
+
+/** Returns the late nodes that are not yet silent, if they are an outage. Otherwise none. */
+export function findOutage(
+  state: OrchestratorState,
+  links: ReadonlyMap<string, ObservedChild>,
+  nowMs: number,
+): readonly ObservedChild[] {
+  const late: ObservedChild[] = [];
+  let lateLessHeard = 0;
+  for (const [name, link] of links) {
+    const record = state.children.get(name)?.record;
+    if (!link.hasConnected || record?.kind !== 'node' || record.isFree) continue;
+    // With a long interval, few heartbeats were due recently. Each one stands for several nodes.
+    const weight = Math.max(1, link.heartbeatMs / RECENT_MS);
+    if (nowMs - link.lastHeardMs <= RECENT_MS) lateLessHeard -= weight;
+    else if (isNewlyLate(link, nowMs)) {
+      late.push(link);
+      lateLessHeard += weight;
+    }
+  }
+  return late.length >= OUTAGE_NODES_MIN && lateLessHeard > 0 ? late : [];
+}
+
+/** Not if an upgrade or the failure of another replica can explain it. */
+function isNewlyLate(link: ObservedChild, nowMs: number): boolean {
+  const isExplained = link.via !== null || nowMs < link.restartEndsMs;
+  return !isExplained && isLate(link, nowMs) && !isSilent(link, nowMs);
+}
+
+/** After `stopOnNodeAfter` the instance no longer runs, so a longer wait would not save it. */
+export function outageGraceMs(link: ObservedChild, { disconnect }: ServiceSpec): number {
+  return link.isInOutage ? Math.min(OUTAGE_GRACE_MS, disconnect.stopOnNodeAfter ?? Infinity) : 0;
+}
