@@ -27,7 +27,9 @@ import { stateOf } from './views.ts';
 
 /**
  * Each report about an instance leads to a look at all instances of its service. So a large service
- * that needed no decision pauses, for a time that grows with its size.
+ * that needed no decision pauses, for a time that grows with its size. The time counts from the
+ * start of the look, which takes longer in an overloaded process. Then the pause lasts
+ * until the next tick.
  */
 const LARGE_SERVICE_INSTANCES = 256;
 const PAUSE_MS_PER_INSTANCE = 0.05;
@@ -39,8 +41,9 @@ export interface ReconcileQueueComponents {
   readonly budget: StepBudget;
   readonly users: UserContext;
   readonly features: Pick<GroupFeatures, 'has'>;
-  /** Changes with time. */
+  /** These two change with time. */
   readonly isParentConnected: boolean;
+  readonly isOverloaded: boolean;
 }
 
 export class ReconcileQueue {
@@ -126,6 +129,7 @@ export class ReconcileQueue {
 
   /** Adds the services whose next step depends on the time. */
   timePassed(nowMs: number): void {
+    if (this.#components.isOverloaded) this.#settledAtMs.clear();
     for (const instance of this.#state.moving) this.#dirty.add(instance.service);
     for (const instance of this.#state.instancesAwaitingProof()) this.#dirty.add(instance.service);
     for (const key of this.#components.users.servicesWithNeeds) this.#dirty.add(key);
@@ -213,6 +217,7 @@ export class ReconcileQueue {
   }
 
   #isPausing(key: string, nowMs: number): boolean {
+    if (this.#components.isOverloaded) return this.#settledAtMs.has(key);
     const agoMs = nowMs - (this.#settledAtMs.get(key) ?? Number.NEGATIVE_INFINITY);
     return agoMs >= 0 && agoMs < PAUSE_MS_PER_INSTANCE * this.#state.countOf(key);
   }

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { limits } from '../base/limits.ts';
 import type { OrchestratorInit } from './contract.ts';
-import { TestOrchestrator, web } from './testing/site.ts';
+import { reportOf, TestOrchestrator, web } from './testing/site.ts';
 
 const NODES = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6', 'n7'];
 
@@ -68,4 +68,25 @@ it('stops the instances of a large service in rounds, and forgets them all', () 
   site.obey(...NODES);
   site.pass(500);
   expect(site.core.state.services.size).toBe(0);
+});
+
+it.each([
+  { lateMs: 0, child: 'n2' },
+  { lateMs: 300, child: 'n1' },
+])('pauses a large service until the next tick if it is overloaded: %o', ({ child, lateMs }) => {
+  const site = new TestOrchestrator();
+  site.node('n1');
+  site.request(web({ replicas: 256, resources: { cpu: 0.001, memory: '1Mi' } }));
+  site.obey('n1');
+  site.node('n2');
+  const tick = () => {
+    site.nowMs += 400;
+    site.step({ type: 'timePassed', lateMs });
+  };
+  tick();
+  site.nowMs += 100;
+  site.report('n1', [reportOf('web-1', 'REFUSED', 'no such program')]);
+  expect(site.view('web-1').child).toBe(child);
+  tick();
+  expect(site.view('web-1').child).toBe('n2');
 });
