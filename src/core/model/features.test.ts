@@ -23,6 +23,14 @@ describe('announced features', () => {
     expect(hasFeature('0.1.9', 'operations')).toBe(false);
   });
 
+  test('are whole identifiers of the build metadata', () => {
+    expect(hasFeature('0.1.0+pool', 'pool')).toBe(true);
+    expect(hasFeature('0.1.0+spool.pools.pool.2', 'pool')).toBe(true);
+    expect(hasFeature('0.1.0+spool.pools', 'pool')).toBe(false);
+    expect(hasFeature('0.1.0-rc.pool.9+tasks', 'pool')).toBe(false);
+    expect(hasFeature('0.1.0+1', 'operations')).toBe(true);
+  });
+
   test('of a version on trial are those of its predecessor', () => {
     expect(onTrial('0.2.0', '0.1.0+tasks.1')).toBe('0.2.0+trial.tasks.1');
   });
