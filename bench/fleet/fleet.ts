@@ -72,6 +72,7 @@ async function measureFleet(
   const [tendrilS, bareS] = [secondsOf(tendril), secondsOf(bare)];
   logProgress(`${tendrilS.toFixed(1)} s; the bare loop took ${bareS.toFixed(1)} s`);
   await waitUntilSettled(site, count);
+  const placements = (await site.api('root').verifyDecisions()).tip.number;
   const watch = await InstanceWatch.open(site.api('root'));
   context.savePlot('fleet', PLOT_TITLE, plotOf(tendril, bare, count));
 
@@ -91,6 +92,7 @@ async function measureFleet(
     figure({ name: `${started}: bare loop`, unit: 's' }, [bareS]),
     figure({ name: `${started}: ratio`, unit: '×', goal: { atMost: 1.5 } }, [tendrilS / bareS]),
     figure({ name: 'falsely silent', unit: 'nodes', goal: { atMost: 0 } }, [silent]),
+    figure({ name: 'needless placements', unit: 'instances' }, [placements - count]),
     figure(
       {
         name: `${killed.length} workers killed to all replacements RUNNING`,
