@@ -88,8 +88,10 @@ export async function goTo(page: Page, address: string): Promise<void> {
   await page.goto(new URL(address, page.url()).href);
 }
 
-/** What axe finds in the page as it is now, one line for each element. */
+/** What axe finds in the page, one line for each element. */
 export async function findAccessibilityProblems(page: Page): Promise<string[]> {
+  // A view has no heading while its code loads.
+  await page.locator('h1').first().waitFor({ state: 'attached' });
   // The legacy mode opens no second page, and the dashboard has no frames.
   const { violations } = await new AxeBuilder({ page }).setLegacyMode().analyze();
   return violations.flatMap(({ id, nodes }) =>
