@@ -111,7 +111,7 @@ describe('with a heartbeat every 10 s', () => {
   }
 
   it('an outage is found before the first node is silent', () => {
-    expect(linksOf(2_500).find()).toHaveLength(14);
+    expect(linksOf(2_200).find()).toHaveLength(11);
   });
 
   it('a third of the nodes whose connections end together are no outage', () => {
@@ -119,6 +119,22 @@ describe('with a heartbeat every 10 s', () => {
     for (const link of links.filter((_, at) => at % 3 === 0)) {
       link.heartbeatMs = 1_000;
       link.lastHeardMs = NOW_MS - 3_000;
+    }
+    expect(find()).toEqual([]);
+  });
+
+  it('a tenth of the nodes that were all due at the same time are no outage', () => {
+    const { find, links } = linksOf(0);
+    for (const [at, link] of links.entries())
+      link.lastHeardMs = NOW_MS - (at < 10 ? 12_500 : 2_600);
+    expect(find()).toEqual([]);
+  });
+
+  it('a tenth of the nodes are no outage while no other heartbeat is due', () => {
+    const { find, links } = linksOf(0);
+    for (const [at, link] of links.entries()) {
+      link.heartbeatMs = at < 10 ? 1_000 : 10_000;
+      link.lastHeardMs = NOW_MS - (at < 10 ? 3_000 : 7_000);
     }
     expect(find()).toEqual([]);
   });

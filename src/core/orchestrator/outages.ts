@@ -12,7 +12,13 @@ import type { OrchestratorState } from './state.ts';
 export const OUTAGE_GRACE_MS = 30_000;
 /** A few nodes can fail together for other reasons, and their replacements are little work. */
 export const OUTAGE_NODES_MIN = 5;
-const RECENT_MS = 2 * HEARTBEAT_MS;
+/** A node is silent 2.5 s after its heartbeat was due. Nodes that were due with it must count. */
+const RECENT_MS = 3 * HEARTBEAT_MS;
+/**
+ * The smallest share of the connected nodes. With a long interval, there can be seconds in which no
+ * heartbeat is due, and a few failed nodes would then be the majority.
+ */
+const OUTAGE_SHARE_MIN = 1 / 4;
 
 /** Returns the late nodes that are not yet silent, if they are an outage. Otherwise none. */
 export function findOutage(
@@ -20,20 +26,21 @@ export function findOutage(
   links: ReadonlyMap<string, ObservedChild>,
   nowMs: number,
 ): readonly ObservedChild[] {
-  const late: ObservedChild[] = [];
-  let lateLessHeard = 0;
+  const lateLinks: ObservedChild[] = [];
+  const nodes = { late: 0, heard: 0, connected: 0 };
   for (const [name, link] of links) {
     const record = state.children.get(name)?.record;
     if (!link.hasConnected || record?.kind !== 'node' || record.isFree) continue;
     // With a long interval, few heartbeats were due recently. Each one stands for several nodes.
     const weight = Math.max(1, link.heartbeatMs / RECENT_MS);
-    if (nowMs - link.lastHeardMs <= RECENT_MS) lateLessHeard -= weight;
-    else if (isNewlyLate(link, nowMs)) {
-      late.push(link);
-      lateLessHeard += weight;
-    }
+    if (isNewlyLate(link, nowMs)) {
+      lateLinks.push(link);
+      nodes.late += weight;
+    } else if (nowMs - link.lastHeardMs <= RECENT_MS) nodes.heard += weight;
+    if (link.session !== null) nodes.connected += 1;
   }
-  return late.length >= OUTAGE_NODES_MIN && lateLessHeard > 0 ? late : [];
+  const isMost = nodes.late > Math.max(nodes.heard, OUTAGE_SHARE_MIN * nodes.connected);
+  return isMost && lateLinks.length >= OUTAGE_NODES_MIN ? lateLinks : [];
 }
 
 /** Not if an upgrade or the failure of another replica can explain it. */
