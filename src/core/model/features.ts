@@ -76,21 +76,10 @@ export function versionOf(software: string): string {
 }
 
 export function hasFeature(software: string, feature: Feature): boolean {
-  // Each assignment asks this several times, so the text is searched and not split.
-  const start = software.indexOf('+');
-  if (start === -1) return false;
+  const identifiers = software.split('+')[1]?.split('.') ?? [];
   const counted: readonly Feature[] = COUNTED_FEATURES;
   const position = counted.indexOf(feature);
-  if (position !== -1)
-    return Number(software.slice(Math.max(start, software.lastIndexOf('.')) + 1)) > position;
-  for (let at = software.indexOf(feature, start); at !== -1; at = software.indexOf(feature, at + 1))
-    if (isIdentifier(software, at, feature.length)) return true;
-  return false;
-}
-
-function isIdentifier(software: string, at: number, length: number): boolean {
-  const [before, after = '.'] = [software[at - 1], software[at + length]];
-  return (before === '+' || before === '.') && after === '.';
+  return position === -1 ? identifiers.includes(feature) : Number(identifiers.at(-1)) > position;
 }
 
 /** What all of these programs can do. */
