@@ -86,12 +86,13 @@ describe('an orchestrator', () => {
     }
   });
 
-  it('does not hold its own overload against its nodes (I4)', () => {
+  it.each(['open', 'closed'])('excuses a node during overload if its link is %s (I4)', (link) => {
     const site = new TestOrchestrator();
     site.node('n1');
     site.request(web({ replicas: 1 }));
     site.obey('n1');
     site.node('n2');
+    if (link === 'closed') site.step({ type: 'childLinkClosed', child: 'n1' });
     // One turn of the event loop: five seconds of other inputs, while the link of n1 is not read.
     for (let second = 0; second < 5; second++) {
       site.nowMs += 1_000;
@@ -101,24 +102,6 @@ describe('an orchestrator', () => {
     site.pass(3_000, 'n2');
     expect(site.states()).toEqual({ 'web-1': 'RUNNING' });
     site.pass(1_000, 'n2'); // now it has been able to listen for more than four seconds
-    expect(site.states()['web-1']).toBe('LOST');
-  });
-
-  it('gives a node time to connect again while it is overloaded itself (I4)', () => {
-    const site = new TestOrchestrator();
-    site.node('n1');
-    site.request(web({ replicas: 1 }));
-    site.obey('n1');
-    site.node('n2');
-    site.step({ type: 'childLinkClosed', child: 'n1' });
-    for (let second = 0; second < 5; second++) {
-      site.nowMs += 1_000;
-      site.report('n2');
-    }
-    site.step({ type: 'timePassed', lateMs: 4_500 });
-    site.pass(3_000, 'n2');
-    expect(site.states()).toEqual({ 'web-1': 'RUNNING' });
-    site.pass(1_000, 'n2');
     expect(site.states()['web-1']).toBe('LOST');
   });
 
