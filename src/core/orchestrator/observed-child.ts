@@ -49,7 +49,7 @@ export interface ObservedChild {
   sentHeartbeatMs: number;
   /** Until then it restarts for an upgrade, so its work is not lost (ADR 0035, UP5). */
   restartEndsMs: number;
-  /** It fell silent together with most other nodes (outages.ts), and has not returned. */
+  /** Whether it became late together with most other nodes (outages.ts), and has not returned. */
   isInOutage: boolean;
   /** Whether it has connected since this replica began to observe. */
   hasConnected: boolean;

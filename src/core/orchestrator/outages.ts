@@ -1,6 +1,6 @@
 /**
  * An outage: most nodes miss their heartbeats at the same time. The usual cause is the link or the
- * machine of the orchestrator, so their instances still run. Replacements would overload the first
+ * machine of the orchestrator, so the instances still run. Replacements would overload the first
  * nodes that return (ADR 0047).
  */
 import type { ServiceSpec } from '../model/service.ts';
@@ -12,7 +12,10 @@ import type { OrchestratorState } from './state.ts';
 export const OUTAGE_GRACE_MS = 30_000;
 /** A few nodes can fail together for other reasons, and their replacements are little work. */
 export const OUTAGE_NODES_MIN = 5;
-/** A node is silent 2.5 s after its heartbeat was due. Nodes that were due with it must count. */
+/**
+ * A late node is silent 2.5 s after its heartbeat was due. Until then, healthy nodes with the same
+ * due time have to count as heard.
+ */
 const RECENT_MS = 3 * HEARTBEAT_MS;
 /**
  * The smallest share of the connected nodes. With a long interval, there can be seconds in which no
@@ -43,7 +46,7 @@ export function findOutage(
   return isMost && lateLinks.length >= OUTAGE_NODES_MIN ? lateLinks : [];
 }
 
-/** Not if an upgrade or the failure of another replica can explain it. */
+/** Late, but not yet silent. False if an upgrade or another replica can be the cause. */
 function isNewlyLate(link: ObservedChild, nowMs: number): boolean {
   const isExplained = link.via !== null || nowMs < link.restartEndsMs;
   return !isExplained && isLate(link, nowMs) && !isSilent(link, nowMs);

@@ -27,9 +27,8 @@ import { stateOf } from './views.ts';
 
 /**
  * Each report about an instance leads to a look at all instances of its service. So a large service
- * that needed no decision pauses, for a time that grows with its size. The time counts from the
- * start of the look, which takes longer in an overloaded process. Then the pause lasts
- * until the next tick.
+ * that needed no decision pauses, for a time that grows with its size. In an overloaded process,
+ * the look itself can use up that time. So there the pause lasts until the next tick.
  */
 const LARGE_SERVICE_INSTANCES = 256;
 const PAUSE_MS_PER_INSTANCE = 0.05;
