@@ -9,6 +9,7 @@ dockerd:docker.io
 docker:docker.io
 busybox:busybox-static
 mosquitto:mosquitto
+pg_ctlcluster:postgresql
 etcd:etcd-server
 etcdctl:etcd-client
 openssl:openssl
