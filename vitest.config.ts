@@ -1,8 +1,13 @@
 import { defineConfig } from 'vitest/config';
 
-/** `npm run test:long`. */
-const isLong = process.env.TENDRIL_TEST_SERIES === 'long';
+// With this variable, each start of Node takes 0.25 s instead of 0.08 s, and tests start thousands.
+// They connect to no server outside of this machine.
+delete process.env.NODE_EXTRA_CA_CERTS;
 
+/** Some of these change the environment of their process, or load broken copies of the sources. */
+const ISOLATED = ['test/{broken,faults,fuzz,journeys,long,security}/**/*.test.ts'];
+
+// This file knows all tests. scripts/steps/tiers.mjs says which command runs which.
 export default defineConfig({
   test: {
     // A test waits for something to happen, never for time to pass: this is the limit of a hang,
@@ -15,15 +20,15 @@ export default defineConfig({
     // Projects run in the order of their names. The long tests come first, so that no worker is
     // left with one at the end.
     projects: [
+      { extends: true, test: { name: 'isolated', include: ISOLATED } },
       {
         extends: true,
         test: {
-          name: 'deployments',
+          name: 'shared',
           include: ['test/**/*.test.ts'],
-          exclude: isLong ? [] : ['test/long/**'],
-          // A process for each file would load the sources again. Some long tests change the
-          // environment of their process.
-          isolate: isLong,
+          exclude: ISOLATED,
+          // A process for each file would load the sources again.
+          isolate: false,
         },
       },
       {

@@ -1,23 +1,32 @@
 /**
- * Checks the whole repository, fastest step first: `npm test`. Other arguments check less:
+ * Checks the repository, fastest step first. Without arguments, this is `npm test`.
  *
- *  - FILTER ...: the tests of these files only.
+ *  - --fast, --faults, --long: the other tiers (ADR 0060).
  *  - --core: the types and tests of `src/core`, and the tests of the code's style.
- *  - --long: the tests that have a long series, with it (test/rig/series.ts), and those in
- *    test/long.
  *  - --only STEP: one step, which is types, lint, unused, build, tests, or format. Format corrects
  *    what lint finds.
+ *  - FILTER ...: only the test files whose path contains a filter, from any tier.
  *
- * Tests run against real programs. What is missing is installed first.
+ * Tests run against real programs. Missing ones are installed first.
  */
-import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import { installDependencies } from './steps/install.mjs';
-import { root } from './steps/root.mjs';
 import { run, runNode } from './steps/run.mjs';
+import { countTests, describeOutcome, runTests } from './steps/tests.mjs';
 
 const BIOME = 'node_modules/@biomejs/biome/bin/biome';
+const ALL_STEPS = ['types', 'lint', 'unused', 'build', 'tests'];
+
+/** `--faults` repeats nothing of `npm test`, because CI runs both. */
+const MODES = {
+  '--core': { steps: ['types', 'tests'], tiers: [], needsTools: false },
+  '--fast': { steps: ALL_STEPS, tiers: ['fast'], needsTools: false },
+  '--main': { steps: ALL_STEPS, tiers: ['fast', 'main'], needsTools: true },
+  '--faults': { steps: ['build', 'tests'], tiers: ['faults'], needsTools: true },
+  '--long': { steps: ['build', 'tests'], tiers: ['long'], needsTools: true },
+};
 
 // Tests write to this folder only. It is deleted at the end, with the remains of failed tests.
 const folder = mkdtempSync(join(tmpdir(), 'tendril-'));
@@ -25,16 +34,17 @@ const folder = mkdtempSync(join(tmpdir(), 'tendril-'));
 chmodSync(folder, 0o1777);
 process.env.TMPDIR = folder;
 process.once('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
-const results = join(folder, 'results.json');
 
 const words = process.argv.slice(2);
-const isLong = words[0] === '--long';
-const isCore = words[0] === '--core';
-const only = words[0] === '--only' ? words[1] : null;
+const flag = Object.hasOwn(MODES, words[0]) ? words.shift() : '--main';
+const mode = MODES[flag];
+const only = words[0] === '--only' ? words.splice(0, 2)[1] : null;
+const filters = flag === '--core' ? ['src/core/', 'test/tidy/'] : words;
 
 /** The core is checked again without the types of Node. The dashboard has those of a browser. */
-const typeProjects = isCore ? ['src/core'] : ['.', 'src/core', 'web'];
+const typeProjects = flag === '--core' ? ['src/core'] : ['.', 'src/core', 'web'];
 
+let outcome = { files: [], flaky: [], errors: [] };
 const steps = {
   types: () =>
     firstFailure(
@@ -43,91 +53,54 @@ const steps = {
   lint: () => runNode(BIOME, ['check', '--error-on-warnings']),
   unused: () => runNode('node_modules/knip/bin/knip.js', []),
   build: () => runNode('scripts/build.mjs', ['--if-needed']),
-  tests: (filters) =>
-    runNode('node_modules/vitest/vitest.mjs', [
-      ...(isLong
-        ? ['related', 'test/rig/series.ts', ...longTests(), '--run']
-        : ['run', ...filters]),
-      '--reporter=default',
-      '--reporter=json',
-      `--outputFile.json=${results}`,
-    ]),
+  tests: async () => {
+    outcome = await runTests(mode.tiers, filters);
+    return countTests(outcome).failed === 0 ? 0 : 1;
+  },
+  format: () => runNode(BIOME, ['check', '--write']),
 };
-const format = () => runNode(BIOME, ['check', '--write']);
 
-if (isLong) process.env.TENDRIL_TEST_SERIES = 'long';
-const filters = isCore ? ['src/core/', 'test/tidy/'] : only === null ? words : words.slice(2);
-const names = chosenSteps();
-const chosen = Object.entries({ ...steps, format }).filter(([name]) => names.includes(name));
-if (chosen.length === 0) {
-  process.stderr.write(`There is no step ${only}: ${Object.keys(steps).join(', ')}, format.\n`);
+if (only !== null && !Object.hasOwn(steps, only)) {
+  process.stderr.write(`There is no step ${only}: ${Object.keys(steps).join(', ')}.\n`);
   process.exit(2);
 }
 
+if (flag === '--long') process.env.TENDRIL_TEST_SERIES = 'long';
 // Debian has dockerd, mosquitto and ip there, and the PATH of a user does not.
 process.env.PATH += ':/usr/sbin:/sbin';
 
 installDependencies();
-if (only === null && !isCore) {
+if (only === null && mode.needsTools) {
   const code = await run('sh', ['scripts/install-test-tools.sh']);
   // The chosen tests may not need the missing programs.
-  if (code !== 0 && (isLong || filters.length === 0)) process.exit(code);
+  if (code !== 0 && filters.length === 0) process.exit(code);
 }
 
-let failed = null;
-for (const [name, step] of chosen) {
+let failedStep = null;
+for (const name of only === null ? mode.steps : [only]) {
   const startMs = performance.now();
   process.stderr.write(`== ${name}\n`);
-  const code = await step(filters);
+  const code = await steps[name]();
   process.stderr.write(
     `== ${name} ${code === 0 ? 'passed' : 'FAILED'} after ${((performance.now() - startMs) / 1000).toFixed(1)} s\n`,
   );
   if (code !== 0) {
-    failed = name;
+    failedStep = name;
     process.exitCode = code;
     break;
   }
 }
 if (only === null || only === 'tests') report();
 
-function longTests() {
-  return readdirSync(join(root, 'test/long')).map((name) => `test/long/${name}`);
-}
-
-function chosenSteps() {
-  if (isCore) return ['types', 'tests'];
-  if (isLong) return ['build', 'tests'];
-  return only === null ? Object.keys(steps) : [only];
-}
-
-/** Prints the tests that failed, and the counts as the last line. */
+/** The counts are the last line. A failed step before the tests counts as one failure. */
 function report() {
-  let passed = 0;
-  let notPassed = failed === null ? 0 : 1;
-  if (existsSync(results)) {
-    const counts = JSON.parse(readFileSync(results, 'utf8'));
-    passed = counts.numPassedTests;
-    // A file that could not be loaded fails without a test of its own.
-    notPassed = Math.max(notPassed, counts.numFailedTests);
-    if (failed !== null) process.stdout.write(notPassedTests(counts.testResults));
-  }
-  process.stdout.write(
-    `${failed === null ? '' : `The step "${failed}" failed.\n`}${passed} passed, ${notPassed} failed\n`,
-  );
-}
-
-/** One line for each test that failed, or that did not end because its process ended. */
-function notPassedTests(files) {
-  const lines = files.flatMap(({ name, message, assertionResults }) => {
-    const tests = assertionResults.filter(({ status }) => !['passed', 'skipped'].includes(status));
-    const file = relative(root, name);
-    if (tests.length === 0) return message ? [`${file}: ${message}`] : [];
-    return tests.map(
-      ({ status, fullName }) =>
-        `${file}: ${status === 'failed' ? 'failed' : 'did not end'}: ${fullName}`,
-    );
-  });
-  return lines.map((line) => `${line}\n`).join('');
+  const { passed, failed } = countTests(outcome);
+  const lines = [
+    ...describeOutcome(outcome),
+    ...(failedStep === null ? [] : [`The step "${failedStep}" failed.`]),
+    `${passed} passed, ${Math.max(failed, failedStep === null ? 0 : 1)} failed`,
+  ];
+  process.stdout.write(`${lines.join('\n')}\n`);
 }
 
 async function firstFailure(tasks) {

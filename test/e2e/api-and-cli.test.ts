@@ -10,7 +10,6 @@ import { INSTANCE_STATES } from '../../src/core/model/instance-state.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { rawRequest } from '../rig/raw-request.ts';
 import { startCommand } from '../rig/running-command.ts';
-import { longTest } from '../rig/series.ts';
 
 let site: Deployment;
 let context: Context;
@@ -317,7 +316,7 @@ describe('doctor', () => {
     expect(exitCode).toBe(0);
   });
 
-  longTest('says what is wrong, and what to do', async () => {
+  test('says what is wrong, and what to do', async () => {
     const wrongToken = await doctor(
       '--server',
       context.server,

@@ -9,7 +9,6 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { BlobReference } from '../../src/core/model/artifact.ts';
 import type { Deployment } from '../rig/deployment.ts';
 import { type Group, startGroup } from '../rig/group.ts';
-import { longTest } from '../rig/series.ts';
 
 const MODEL_BYTES = 40 * 2 ** 20;
 
@@ -183,7 +182,7 @@ test('a program reads and writes only the objects that its spec names', async ()
   expect(items).toMatchObject([{ key: 'state/uses-n2' }, { key: 'state/uses-n3' }]);
 });
 
-longTest('a cluster reads objects of its root, and the last copy when it is cut off', async () => {
+test('a cluster reads objects of its root, and the last copy when it is cut off', async () => {
   const get = (name: string) =>
     site.cli(...['--context', 'garching', 'object', 'get', 'conf/a', join(site.directory, name)]);
   expect((await get('first')).stdout).toMatch(/^conf\/a has version 3 \(\d+s ago\)\n$/);

@@ -14,7 +14,6 @@ import { Authority, makeAuthority } from '../../src/adapters/tls/authority.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { freePort } from '../rig/free-port.ts';
 import { rawRequest } from '../rig/raw-request.ts';
-import { longTest } from '../rig/series.ts';
 
 const run = promisify(execFile);
 
@@ -118,24 +117,21 @@ test('a service reaches another one at any site, also after it has moved', async
   other.close();
 });
 
-longTest(
-  'a node with connections ends when it is stopped, and serves them after its next start',
-  async () => {
-    const placement = { node: 'garching-2' };
-    await apply('stock', { ...server, placement: { node: 'milan-1' } });
-    await apply('till', { ...clientOf('stock', '$STOCK_ADDRESS'), placement });
-    const says = (text: string) => async () =>
-      (await site.cli('--context', 'root', 'logs', 'till', '--tail', '1')).stdout.includes(text);
-    await site.until('milan-1 answers', says(' milan-1'), 20_000);
-    expect(await site.node('milan-1').stop()).toBe(0);
-    await site.until('nothing answers', says('failed'), 20_000);
-    const describe = () => site.cli('--context', 'root', 'describe', 'service', 'till');
-    const saysWhy = async () => /till-\d+ does not reach stock: \w/.test((await describe()).stdout);
-    await site.until('the failure is described', saysWhy, 20_000);
-    await site.node('milan-1').start();
-    await site.until('milan-1 answers again', says(' milan-1'), 10_000);
-  },
-);
+test('a node with connections ends when it is stopped, and serves them after its next start', async () => {
+  const placement = { node: 'garching-2' };
+  await apply('stock', { ...server, placement: { node: 'milan-1' } });
+  await apply('till', { ...clientOf('stock', '$STOCK_ADDRESS'), placement });
+  const says = (text: string) => async () =>
+    (await site.cli('--context', 'root', 'logs', 'till', '--tail', '1')).stdout.includes(text);
+  await site.until('milan-1 answers', says(' milan-1'), 20_000);
+  expect(await site.node('milan-1').stop()).toBe(0);
+  await site.until('nothing answers', says('failed'), 20_000);
+  const describe = () => site.cli('--context', 'root', 'describe', 'service', 'till');
+  const saysWhy = async () => /till-\d+ does not reach stock: \w/.test((await describe()).stdout);
+  await site.until('the failure is described', saysWhy, 20_000);
+  await site.node('milan-1').start();
+  await site.until('milan-1 answers again', says(' milan-1'), 10_000);
+});
 
 /** The root publishes it without TLS, milan with it. Its node ends TLS. */
 test('users reach a service at each orchestrator that publishes it', async () => {
@@ -274,30 +270,27 @@ test('a service without instances starts one for its first connection', async ()
   );
 });
 
-longTest(
-  'nodes of one network connect directly, also while their orchestrators are away',
-  async () => {
-    const log = join(site.directory, 'answers');
-    await writeFile(log, '');
-    await chmod(log, 0o666);
-    await apply('cache', { ...server, placement: { node: 'garching-1' } });
-    const placement = { node: 'garching-2' };
-    await apply('direct', { ...clientOf('cache', 'cache:80'), env: { LOG: log }, placement });
-    await site.until(
-      'they are connected directly',
-      async () =>
-        / direct /.test(
-          (await site.cli('--context', 'root', 'describe', 'service', 'direct')).stdout,
-        ),
-      20_000,
-    );
-    for (const name of ['root', 'garching']) await site.node(name).kill();
-    const before = (await readFile(log, 'utf8')).length;
-    await site.until(
-      'new connections succeed',
-      async () => (await readFile(log, 'utf8')).slice(before).includes('garching-1\n'),
-      10_000,
-    );
-    for (const name of ['root', 'garching']) await site.node(name).start();
-  },
-);
+test('nodes of one network connect directly, also while their orchestrators are away', async () => {
+  const log = join(site.directory, 'answers');
+  await writeFile(log, '');
+  await chmod(log, 0o666);
+  await apply('cache', { ...server, placement: { node: 'garching-1' } });
+  const placement = { node: 'garching-2' };
+  await apply('direct', { ...clientOf('cache', 'cache:80'), env: { LOG: log }, placement });
+  await site.until(
+    'they are connected directly',
+    async () =>
+      / direct /.test(
+        (await site.cli('--context', 'root', 'describe', 'service', 'direct')).stdout,
+      ),
+    20_000,
+  );
+  for (const name of ['root', 'garching']) await site.node(name).kill();
+  const before = (await readFile(log, 'utf8')).length;
+  await site.until(
+    'new connections succeed',
+    async () => (await readFile(log, 'utf8')).slice(before).includes('garching-1\n'),
+    10_000,
+  );
+  for (const name of ['root', 'garching']) await site.node(name).start();
+});

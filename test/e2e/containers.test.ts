@@ -10,7 +10,6 @@ import type { InstanceView } from '../../src/core/model/views.ts';
 import { readProfile } from '../../src/server/profile.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { type DockerRig, startDockerRig } from '../rig/docker.ts';
-import { longTest } from '../rig/series.ts';
 
 let engine: DockerRig;
 let site: Deployment;
@@ -156,7 +155,7 @@ spec:
   expect(kept.stdout.match(/^[\d:.T-]{23}Z hello edge at 8080$/gm)).toHaveLength(2);
 });
 
-longTest('a container has its secrets in a folder that it cannot change', async () => {
+test('a container has its secrets in a folder that it cannot change', async () => {
   await engine.makeBusyboxImage('tendril-test/reader:1');
   await applyFile(
     'reader.yaml',
@@ -183,7 +182,7 @@ spec:
   await site.remove('root', 'reader');
 });
 
-longTest('an image is found by its digest; the reason names a missing image', async () => {
+test('an image is found by its digest; the reason names a missing image', async () => {
   const id = await engine.makeBusyboxImage('tendril-test/digest:1');
   const spec = (image: string) =>
     `{runtime: container, image: "${image}", command: [sleep, "1000000"], resources: {memory: 16Mi}, stopGrace: 100ms}`;
@@ -215,7 +214,7 @@ print $server "PUT /objects/state/a HTTP/1.0\\r\\nContent-Length: 3\\r\\n\\r\\no
 print scalar <$server>;
 `;
 
-longTest('a container writes an object over its socket', async () => {
+test('a container writes an object over its socket', async () => {
   await engine.makeBusyboxImage('tendril-test/writer:1');
   const mounts = ['/usr', '/lib', '/lib64'].map((source) => ({
     ...{ source, target: source, readOnly: true },
@@ -232,7 +231,7 @@ longTest('a container writes an object over its socket', async () => {
   expect(parts[0]?.output).toBe('HTTP/1.1 200 OK\r\n');
 });
 
-longTest('a container reaches a service by its name, which other containers cannot', async () => {
+test('a container reaches a service by its name, which other containers cannot', async () => {
   const image = 'tendril-test/client:1';
   await engine.makeBusyboxImage(image);
   await applyFile(
@@ -318,7 +317,7 @@ test("edgeIO's listing 3.1 is taken as it is", async () => {
   }
 });
 
-longTest('a Docker Compose file is taken as it is', async () => {
+test('a Docker Compose file is taken as it is', async () => {
   await engine.makeBusyboxImage('tendril-test/composed:1');
   await writeFile(join(site.directory, '.env'), 'WHO=edge\n');
   await applyFile(

@@ -11,7 +11,6 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { Network } from '../rig/network.ts';
-import { longTest } from '../rig/series.ts';
 import { PROGRAM } from '../rig/tendril-process.ts';
 
 const NODES = ['pi1', 'pi2', 'pi3', 'pi4', 'pi5'];
@@ -120,7 +119,7 @@ test('a cluster that ends gives its work to the others, and its nodes return', a
   expect(instance?.child).toBe('milan-north-m1');
 });
 
-longTest('the users of a cluster need no root, and their services run without it', async () => {
+test('the users of a cluster need no root, and their services run without it', async () => {
   await atSite('--context', 'root', 'context', 'add', '--cluster', 'milan-north-m1');
   // Otherwise the orchestrator would have to vouch for them.
   expect(await inCluster('events')).not.toContain('do not reach it over UDP');
@@ -136,7 +135,7 @@ longTest('the users of a cluster need no root, and their services run without it
   }
 });
 
-longTest('the clusters of a topology go on without it, and it finds them again', async () => {
+test('the clusters of a topology go on without it, and it finds them again', async () => {
   const clusters = await tendril('get', 'clusters', '-o', 'name');
   expect(await tendril('delete', 'topology', 'milan', '--orphan')).toBe(
     'topology/milan deleted, its clusters go on\n',
@@ -149,7 +148,7 @@ longTest('the clusters of a topology go on without it, and it finds them again',
   expect(await tendril('get', 'clusters', '-o', 'name')).toBe(clusters);
 });
 
-longTest('canaries wait for the user, and the command does not', async () => {
+test('canaries wait for the user, and the command does not', async () => {
   const output = await applyTopology(
     '    north: { m1: { select: os=linux, count: 1 } }\n  strategy: { type: canary }\n',
   );

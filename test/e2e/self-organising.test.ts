@@ -7,7 +7,6 @@ import { must } from '../../src/core/base/assert.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { Network, type NetworkHost } from '../rig/network.ts';
 import { NetworkUser, SERVICE_FOR_USERS } from '../rig/network-user.ts';
-import { longTest } from '../rig/series.ts';
 
 const POSITIONS: Readonly<Record<string, string>> = {
   'city-1': '48.137,11.575',
@@ -85,7 +84,7 @@ test('moves users, adds an instance and ends one, without the root', async () =>
   await site.until('the root sees the service again', isWhole, 30_000);
 });
 
-longTest('an update and a drain break no request of its users', async () => {
+test('an update and a drain break no request of its users', async () => {
   for (const name of Object.keys(POSITIONS)) await network.setDelay('user', name, 1);
   const isAlone = async () => (await site.api('city').instances()).length === 1;
   await site.until('the other node is free', isAlone, 30_000);

@@ -5,7 +5,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { limits } from '../../src/core/base/limits.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
-import { longTest } from '../rig/series.ts';
 
 let deployment: Deployment;
 beforeAll(async () => {
@@ -211,7 +210,7 @@ describe('a hostile task', () => {
     await deployment.until('nothing is left', () => node.instances().length === 0, 10_000);
   });
 
-  longTest('that writes without end fills no disk, and is ended', async () => {
+  test('that writes without end fills no disk, and is ended', async () => {
     const flood = ['--on', 'node=root-1', '--timeout', '2s', '-d', '--', 'yes', 'a long line'];
     const id = (await run(...flood)).stdout.trim();
     expect(await tendril('task', 'wait', id)).toMatchObject({ exitCode: 1 });
@@ -219,7 +218,7 @@ describe('a hostile task', () => {
     expect(stdout.length).toBeLessThan(3 * limits.instanceLogBytes);
   });
 
-  longTest('does not keep others from running', async () => {
+  test('does not keep others from running', async () => {
     const spec = { runtime: 'process' as const, command: ['true'], resources: { cpu: 0.01 } };
     const runs = Array.from({ length: 300 }, (_, at) => ({ id: `many-${at}`, name: 'many', spec }));
     await Promise.all([

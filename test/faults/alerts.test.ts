@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { allPaused } from '../rig/paused.ts';
-import { longTest } from '../rig/series.ts';
 
 interface Message {
   readonly alert: string;
@@ -115,34 +114,31 @@ test('an alert fires for the selected nodes, and its webhook gets every change',
   expect(`${told}${log}`).not.toContain('sesame');
 });
 
-longTest(
-  'with leadership on demand, each replica watches the nodes that are connected with it',
-  async () => {
-    const names = ['root', 'n2', 'n3'];
-    const flags = (name: string) => [
-      ...busy,
-      ...(name === 'root' ? ['--leadership', 'on-demand'] : []),
-    ];
-    const site = await startDeployment({ rootWorks: true, flags });
-    try {
-      for (const name of names.slice(1)) await site.addReplica(name, 'root', 'voter', busy);
-      await allPaused(site, names, 3);
-      await apply(site, ['hot', { metric: 'cpu', above: '90%', for: '1m', webhook }]);
-      await site.until('it fires for all', () => changes('hot').length === 3, 60_000);
-      expect(changes('hot').sort()).toEqual(['n2 firing', 'n3 firing', 'root firing']);
-      await allPaused(site, names, 3);
-      for (const node of names)
-        await site.until(
-          `all replicas say the same of ${node}`,
-          async () => {
-            const usages = await Promise.all(names.map((name) => site.api(name).usageOf(node)));
-            const times = usages.map(({ lastReadingMs }) => lastReadingMs);
-            return times[0] !== null && new Set(times).size === 1;
-          },
-          10_000,
-        );
-    } finally {
-      await site.abandon();
-    }
-  },
-);
+test('with leadership on demand, each replica watches the nodes that are connected with it', async () => {
+  const names = ['root', 'n2', 'n3'];
+  const flags = (name: string) => [
+    ...busy,
+    ...(name === 'root' ? ['--leadership', 'on-demand'] : []),
+  ];
+  const site = await startDeployment({ rootWorks: true, flags });
+  try {
+    for (const name of names.slice(1)) await site.addReplica(name, 'root', 'voter', busy);
+    await allPaused(site, names, 3);
+    await apply(site, ['hot', { metric: 'cpu', above: '90%', for: '1m', webhook }]);
+    await site.until('it fires for all', () => changes('hot').length === 3, 60_000);
+    expect(changes('hot').sort()).toEqual(['n2 firing', 'n3 firing', 'root firing']);
+    await allPaused(site, names, 3);
+    for (const node of names)
+      await site.until(
+        `all replicas say the same of ${node}`,
+        async () => {
+          const usages = await Promise.all(names.map((name) => site.api(name).usageOf(node)));
+          const times = usages.map(({ lastReadingMs }) => lastReadingMs);
+          return times[0] !== null && new Set(times).size === 1;
+        },
+        10_000,
+      );
+  } finally {
+    await site.abandon();
+  }
+});

@@ -3,7 +3,6 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import type { InstanceView } from '../../src/core/model/views.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
-import { longTest } from '../rig/series.ts';
 import { throughout } from '../rig/until.ts';
 
 let deployment: Deployment;
@@ -102,28 +101,25 @@ describe('a cluster that is cut off from the root', () => {
     await deployment.remove('garching', 'local');
   });
 
-  longTest(
-    'for longer than lostAfter is replaced by another; the extra copies stop when it is back',
-    async () => {
-      await deployment.apply('root', 'brief', { replicas: 2, disconnect: { lostAfter: '2s' } });
-      await deployment.running('root', 'brief', 2);
-      const potsdam = () =>
-        ['potsdam-1', 'potsdam-2'].flatMap((node) => deployment.node(node).instances());
-      const garching = () =>
-        ['garching-1', 'garching-2'].flatMap((node) => deployment.node(node).instances());
-      const [own] = garching();
-      deployment.wire('garching').refuse();
-      await deployment.until('potsdam runs both', () => potsdam().length === 2, 10_000);
-      expect(garching()).toEqual([own]);
-      const both = potsdam();
-      deployment.wire('garching').heal();
-      await linked('garching');
-      await deployment.until('the extra copy is gone', () => garching().length === 0, 10_000);
-      const after = await deployment.running('root', 'brief', 2);
-      expect(summary(after).map(({ restarts }) => restarts)).toEqual([0, 0]);
-      expect(potsdam()).toEqual(both);
-    },
-  );
+  test('for longer than lostAfter is replaced by another; the extra copies stop when it is back', async () => {
+    await deployment.apply('root', 'brief', { replicas: 2, disconnect: { lostAfter: '2s' } });
+    await deployment.running('root', 'brief', 2);
+    const potsdam = () =>
+      ['potsdam-1', 'potsdam-2'].flatMap((node) => deployment.node(node).instances());
+    const garching = () =>
+      ['garching-1', 'garching-2'].flatMap((node) => deployment.node(node).instances());
+    const [own] = garching();
+    deployment.wire('garching').refuse();
+    await deployment.until('potsdam runs both', () => potsdam().length === 2, 10_000);
+    expect(garching()).toEqual([own]);
+    const both = potsdam();
+    deployment.wire('garching').heal();
+    await linked('garching');
+    await deployment.until('the extra copy is gone', () => garching().length === 0, 10_000);
+    const after = await deployment.running('root', 'brief', 2);
+    expect(summary(after).map(({ restarts }) => restarts)).toEqual([0, 0]);
+    expect(potsdam()).toEqual(both);
+  });
 });
 
 describe('the root', () => {

@@ -16,7 +16,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { startDockerRig } from '../rig/docker.ts';
-import { longTest } from '../rig/series.ts';
 import { until } from '../rig/until.ts';
 
 const CHECKOUT = join(import.meta.dirname, '../..');
@@ -106,7 +105,7 @@ test(
   BOUND_MS,
 );
 
-longTest(
+test(
   '--example federated: each round makes a better model than any site alone',
   async () => {
     const [exitCode] = await once(npmStart('--example', 'federated', '--once'), 'close');
@@ -125,7 +124,7 @@ longTest(
   BOUND_MS,
 );
 
-longTest(
+test(
   'SIGTERM while the nodes start leaves nothing behind',
   async () => {
     // A node that is stopped during its search for Python has to end that search.
@@ -148,7 +147,7 @@ longTest(
   BOUND_MS,
 );
 
-longTest(
+test(
   'nor does a demo that is killed',
   async () => {
     npmStart('--help');
@@ -164,7 +163,7 @@ longTest(
   BOUND_MS,
 );
 
-longTest(
+test(
   'with Docker it runs a container too; Ctrl-C removes all of it',
   async () => {
     const engine = await startDockerRig({ own: true });

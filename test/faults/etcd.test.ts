@@ -1,4 +1,4 @@
-/** An orchestrator whose log is in a real etcd. Faults of both are in test/long. */
+/** An orchestrator whose log is in a real etcd. test/long has outages of both. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Etcd, logFlagsOf } from '../rig/etcd.ts';
 import { type Group, startGroup } from '../rig/group.ts';

@@ -8,7 +8,6 @@ import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { allPaused } from '../rig/paused.ts';
 import { rawRequest } from '../rig/raw-request.ts';
 import { ReplicaClient } from '../rig/replica-client.ts';
-import { longTest } from '../rig/series.ts';
 
 const NAMES = ['root', 'n2', 'n3'] as const;
 let site: Deployment;
@@ -74,7 +73,7 @@ test('reading takes no leadership, and changes nothing', async () => {
   );
 });
 
-longTest('requests without a valid token cause few elections', async () => {
+test('requests without a valid token cause few elections', async () => {
   const terms = async () =>
     Math.max(
       ...(await Promise.all(NAMES.map((name) => replica(name).group()))).map(({ term }) => term),
@@ -124,7 +123,7 @@ test('the replica that gets a request is the gateway: its decision names the vot
     expect(verdict).toMatchObject({ ok: true, tip: verdicts[0]?.tip });
 });
 
-longTest('with several gateways at the same time each request is decided once', async () => {
+test('with several gateways at the same time each request is decided once', async () => {
   await paused();
   const names = Array.from({ length: 12 }, (_, number) => `together-${number}`);
   const gateways = names.map(

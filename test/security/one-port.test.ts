@@ -8,7 +8,6 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Context, loadConfig } from '../../src/cli/context/config-file.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { codeOf, rawRequest } from '../rig/raw-request.ts';
-import { longTest } from '../rig/series.ts';
 
 let site: Deployment;
 let context: Context;
@@ -115,43 +114,40 @@ test('no upgrade without a certificate', async () => {
   }
 });
 
-longTest(
-  'a viewer token reads all but users and the audit trail, and changes nothing',
-  async () => {
-    const viewer = await site.token('root', 'viewer');
-    const refused: string[] = [];
-    for (const { method, path, id, permission } of await operations()) {
-      // With `any`, it depends on the body. src/api/access/all-routes.test.ts sends valid ones.
-      if (permission === undefined || (permission === 'any' && method !== 'GET')) continue;
-      // A WebSocket begins with GET.
-      const reads =
-        method === 'GET' && !['instances.exec', 'users.read', 'audit.read'].includes(permission);
-      const answer = await rawRequest(`${context.server}${path}`, {
-        method,
-        caPem: context.caPem,
-        token: viewer,
-        ...(method === 'GET' || method === 'DELETE' ? {} : { body: '{}' }),
-      });
-      if (reads) expect([id, answer.status === 401 || answer.status === 403]).toEqual([id, false]);
-      else expect([id, answer.status, codeOf(answer)]).toEqual([id, 403, 'forbidden']);
-      if (!reads) refused.push(id);
-    }
-    expect(refused.length).toBeGreaterThan(8);
-    const before = await site.api('root').status();
-    const denied = await site.cli(
-      '--context',
-      'root',
-      '--token',
-      viewer,
-      'node',
-      'remove',
-      'garching/garching-1',
-    );
-    expect(denied.exitCode).toBe(4);
-    expect(denied.stderr).toContain('error: The request is not allowed');
-    expect((await site.api('root').status()).log).toEqual(before.log);
-  },
-);
+test('a viewer token reads all but users and the audit trail, and changes nothing', async () => {
+  const viewer = await site.token('root', 'viewer');
+  const refused: string[] = [];
+  for (const { method, path, id, permission } of await operations()) {
+    // With `any`, it depends on the body. src/api/access/all-routes.test.ts sends valid ones.
+    if (permission === undefined || (permission === 'any' && method !== 'GET')) continue;
+    // A WebSocket begins with GET.
+    const reads =
+      method === 'GET' && !['instances.exec', 'users.read', 'audit.read'].includes(permission);
+    const answer = await rawRequest(`${context.server}${path}`, {
+      method,
+      caPem: context.caPem,
+      token: viewer,
+      ...(method === 'GET' || method === 'DELETE' ? {} : { body: '{}' }),
+    });
+    if (reads) expect([id, answer.status === 401 || answer.status === 403]).toEqual([id, false]);
+    else expect([id, answer.status, codeOf(answer)]).toEqual([id, 403, 'forbidden']);
+    if (!reads) refused.push(id);
+  }
+  expect(refused.length).toBeGreaterThan(8);
+  const before = await site.api('root').status();
+  const denied = await site.cli(
+    '--context',
+    'root',
+    '--token',
+    viewer,
+    'node',
+    'remove',
+    'garching/garching-1',
+  );
+  expect(denied.exitCode).toBe(4);
+  expect(denied.stderr).toContain('error: The request is not allowed');
+  expect((await site.api('root').status()).log).toEqual(before.log);
+});
 
 /** TCP and UDP sockets on which this process accepts data. */
 function openPorts(pid: number): string[] {

@@ -14,7 +14,7 @@ export interface SourceFault {
   /**
    * The code to replace. It must occur exactly once. Layout and comments do not matter, so
    * formatting a file or editing its comments breaks nothing here. A rename has to include this
-   * text: run the codemod over test/sim and test/long as well.
+   * text: run the codemod over test/sim and test/broken as well.
    */
   readonly find: string;
   /** The faulty code. */

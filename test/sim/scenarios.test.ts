@@ -1,6 +1,5 @@
 /** Scenarios of a deployment with faults, in virtual time. */
 import { expect, it } from 'vitest';
-import { longTest } from '../rig/series.ts';
 import { Scenario } from './scenario.ts';
 
 const SECOND = 1_000;
@@ -139,7 +138,7 @@ it('restarts nothing when the root is killed and returns after ten minutes', asy
   expect(s.starts()).toBe(4);
 });
 
-longTest('recovers when any orchestrator is killed at any time of a deployment', async () => {
+it('recovers when any orchestrator is killed at any time of a deployment', async () => {
   for (const victim of ['root', 'c1']) {
     for (let afterMs = 0; afterMs <= 120; afterMs += 6) {
       const s = await Scenario.boot({ clusters: 1 });

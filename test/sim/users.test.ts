@@ -1,7 +1,7 @@
 /** Self-organising services with users, in virtual time. */
 import { describe, expect, it } from 'vitest';
 import { runUsersSeed } from '../../src/sim/deployment/users-run.ts';
-import { longTest, series } from '../rig/series.ts';
+import { series } from '../rig/series.ts';
 import { Scenario } from './scenario.ts';
 
 const SEEDS = Array.from({ length: series(2, 60) }, (_, at) => at + 1);
@@ -69,7 +69,7 @@ it('users who are too far from a site get an instance at another one', async () 
   expect(user.destination?.node?.name).toMatch(/^c2/);
 });
 
-longTest('loads that change cause few messages between sites', async () => {
+it('loads that change cause few messages between sites', async () => {
   const s = await twoSites();
   await s.apply('game', { ...GAME, replicas: 6, selfOrganising: { min: 6, max: 6 } });
   await s.world.run(30_000);

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { longTest } from '../../../test/rig/series.ts';
 import { until } from '../../../test/rig/until.ts';
 import { removeFolder } from './remove-folder.ts';
 
@@ -55,7 +54,7 @@ it('removes read-only folders, also when tendril is not root', async () => {
   expect(existsSync(folder)).toBe(false);
 });
 
-longTest('keeps only a few names in memory, however many files there are', async () => {
+it('keeps only a few names in memory, however many files there are', async () => {
   make(
     'name=$(printf "%0250d" 0); mkdir files folders; touch files/"$name"{1..5000}; mkdir folders/{1..1000}',
   );

@@ -8,7 +8,10 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
 /** Read here: another user may not see this checkout. */
-const SCRIPT = readFileSync(join(import.meta.dirname, '../scripts/install-test-tools.sh'), 'utf8');
+const SCRIPT = readFileSync(
+  join(import.meta.dirname, '../../scripts/install-test-tools.sh'),
+  'utf8',
+);
 const SYSTEM_FOLDERS = ['/bin', '/usr/bin', '/sbin', '/usr/sbin'];
 
 /** A folder with the system's programs but these. */

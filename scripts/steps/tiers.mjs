@@ -1,0 +1,62 @@
+/** Assigns each test file to a tier, and says whether it may be retried (ADR 0060). */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from './root.mjs';
+
+/**
+ * The first row that matches a file's path applies. Only ordinary end-to-end tests are
+ * retried: any other failure is either deterministic or too serious to dismiss.
+ */
+const TIERS = [
+  // These adapters are tested against the real thing: root, mounts, Docker, Mosquitto, dig.
+  { prefix: 'src/adapters/dns/', tier: 'main' },
+  { prefix: 'src/adapters/docker/', tier: 'main' },
+  { prefix: 'src/adapters/ebpf/', tier: 'main' },
+  { prefix: 'src/adapters/file-store/', tier: 'main' },
+  { prefix: 'src/adapters/mqtt/', tier: 'main' },
+  { prefix: 'src/adapters/native/', tier: 'main' },
+  { prefix: 'src/adapters/nftables/', tier: 'main' },
+  { prefix: 'src/adapters/os-meter/', tier: 'main' },
+  { prefix: 'src/adapters/ss/', tier: 'main' },
+  { prefix: 'src/adapters/streams/', tier: 'main' },
+  { prefix: 'src/adapters/tmpfs/', tier: 'main' },
+  { prefix: 'src/adapters/versions/', tier: 'main' },
+  // Single files: one creates device files, and the other needs Python.
+  { prefix: 'src/drivers/node-devices.test.ts', tier: 'main' },
+  { prefix: 'src/cli/api/transport.test.ts', tier: 'main' },
+  { prefix: 'src/', tier: 'fast' },
+  { prefix: 'web/', tier: 'fast' },
+  { prefix: 'test/sim/', tier: 'fast' },
+  { prefix: 'test/soak/', tier: 'fast' },
+  { prefix: 'test/tidy/', tier: 'fast' },
+  { prefix: 'test/conformance/', tier: 'main' },
+  { prefix: 'test/rig/', tier: 'main' },
+  { prefix: 'test/e2e/', tier: 'main', isRetried: true },
+  { prefix: 'test/journeys/', tier: 'main' },
+  { prefix: 'test/faults/', tier: 'faults', isRetried: true },
+  { prefix: 'test/compatibility/', tier: 'faults', isRetried: true },
+  { prefix: 'test/security/', tier: 'faults' },
+  { prefix: 'test/fuzz/', tier: 'faults' },
+  { prefix: 'test/broken/', tier: 'faults' },
+  { prefix: 'test/long/', tier: 'long', isRetried: true },
+];
+
+/**
+ * All test files, as `{ path, tier, isRetried }`, with paths relative to the checkout. Throws for a
+ * file in a folder without a tier, because no command would run it.
+ */
+export function listTests() {
+  return ['src', 'test', 'web']
+    .flatMap((top) =>
+      readdirSync(join(root, top), { recursive: true }).map((path) => `${top}/${path}`),
+    )
+    .filter((path) => path.endsWith('.test.ts'))
+    .map((path) => {
+      // Files directly in test/ check the documentation and the benchmarks.
+      if (/^test\/[^/]+$/.test(path)) return { path, tier: 'fast', isRetried: false };
+      const row = TIERS.find(({ prefix }) => path.startsWith(prefix));
+      if (!row)
+        throw new Error(`${path} is in no tier. Add its folder to scripts/steps/tiers.mjs.`);
+      return { path, tier: row.tier, isRetried: row.isRetried ?? false };
+    });
+}
