@@ -3,7 +3,10 @@ import type { Tunnel } from '../adapters/streams/tunnel.ts';
 import { limits } from '../core/base/limits.ts';
 import { parseJson } from '../core/base/parse-json.ts';
 import {
+  type ConnectionScope,
+  FINAL_REFUSALS,
   INSTANCE,
+  SCOPE,
   SERVICE,
   type ServiceTarget,
   serviceTargetsSchema,
@@ -15,10 +18,28 @@ export async function listTargets(
   tunnel: Tunnel,
   instance: string | undefined,
   service: string,
+  scope?: ConnectionScope,
 ): Promise<readonly ServiceTarget[]> {
-  const use = { ...(instance && { [INSTANCE]: instance }), [SERVICE]: service };
+  const use = headersOfUse(instance, service, scope);
   const { stream } = await tunnel.open(use, limits.serviceStartMs + limits.tunnelOpenMs);
   const targets = serviceTargetsSchema.safeParse(parseJson(await text(stream).catch(() => '')));
   if (targets.success) return targets.data;
   throw new CodedError('unreachable', `the list of the instances of ${service} is incomplete`);
+}
+
+export function headersOfUse(
+  instance: string | undefined,
+  service: string,
+  scope: ConnectionScope,
+): Record<string, string> {
+  return {
+    ...(instance && { [INSTANCE]: instance }),
+    ...(scope && { [SCOPE]: scope }),
+    [SERVICE]: service,
+  };
+}
+
+/** Whether the error is the final answer about a service. After any other, a retry may succeed. */
+export function isRefusal(error: unknown): error is CodedError {
+  return error instanceof CodedError && FINAL_REFUSALS.some((code) => code === error.code);
 }

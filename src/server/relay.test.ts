@@ -6,6 +6,7 @@ import { type StreamRequest, serveTunnel, Tunnel } from '../adapters/streams/tun
 import { limits } from '../core/base/limits.ts';
 import { INSTANCE, SERVICE, type ServiceTarget, TARGET } from '../core/model/connections.ts';
 import { ALONE } from '../core/model/leadership.ts';
+import { serviceSpecSchema } from '../core/model/service.ts';
 import { reportOf, TestOrchestrator, web } from '../core/orchestrator/testing/site.ts';
 import { ChildStreams } from '../drivers/child-streams.ts';
 import { listTargets } from './list-targets.ts';
@@ -71,6 +72,20 @@ test('while the parent does not answer, its last answer counts', async () => {
 
 test('U1: a service of the site hides the one of the parent with the same name', async () => {
   const opening = tunnel.open({ [INSTANCE]: 'shop-2', [SERVICE]: 'queue', [TARGET]: '../queue-7' });
+  await expect(opening).rejects.toMatchObject({ code: 'not_found' });
+  expect(asked).toEqual([]);
+});
+
+test('U7: a site with a per-site service never turns to its parent for it', async () => {
+  const spec = serviceSpecSchema.parse({
+    runtime: 'process',
+    command: ['db'],
+    replicas: 'per-node',
+  });
+  site.fromParent({ id: 'db-1', service: 'db', spec });
+  site.pass(30_000, 'n1');
+  await expect(list('db')).rejects.toMatchObject({ code: 'no_local_instance' });
+  const opening = tunnel.open({ [INSTANCE]: 'shop-2', [SERVICE]: 'db', [TARGET]: '../db-7' });
   await expect(opening).rejects.toMatchObject({ code: 'not_found' });
   expect(asked).toEqual([]);
 });

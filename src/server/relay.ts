@@ -14,13 +14,13 @@ import {
   Tunnel,
 } from '../adapters/streams/tunnel.ts';
 import { Condition } from '../async/condition.ts';
-import { sleep } from '../async/sleep.ts';
 import { must } from '../core/base/assert.ts';
 import { limits } from '../core/base/limits.ts';
 import {
   ABOVE,
   INSTANCE,
   KEY,
+  SCOPE,
   SERVICE,
   type ServiceTarget,
   TARGET,
@@ -32,7 +32,7 @@ import { routeFromParent, routeFromSource } from '../core/orchestrator/migration
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import type { InstanceRecord } from '../core/orchestrator/records.ts';
 import {
-  assignedTargets,
+  checkLocalInstance,
   findInstance,
   findUsedService,
   readyCopies,
@@ -46,9 +46,10 @@ import {
 import type { OrchestratorDriver } from '../drivers/orchestrator-driver.ts';
 import type { Clock } from '../ports/clock.ts';
 import { type ChildDialer, dialChild } from './dial-child.ts';
-import { listTargets } from './list-targets.ts';
+import { headersOfUse, listTargets } from './list-targets.ts';
 import { MemberTunnels } from './member-tunnels.ts';
 import type { ParentConnection } from './parent-connection.ts';
+import { ParentTargets } from './parent-targets.ts';
 import type { ReplicaEvents } from './replica-events.ts';
 import type { Subsystem } from './subsystem.ts';
 
@@ -63,16 +64,6 @@ export interface RelayComponents extends ChildDialer {
   readonly parent: Pick<ParentConnection, 'openTunnel'>;
   /** Starts the first instance of a service that runs only while it has users. */
   readonly wakeService: (name: string) => Promise<void>;
-}
-
-/** For this time, the parent is not asked again for the instances of a service. */
-const LIST_AGE_MS = 1_000;
-/** Shorter than `limits.connectMs`, in which the node that asks expects a connection. */
-const PARENT_ANSWER_MS = 1_000;
-
-interface ParentTargets {
-  readonly targets: readonly ServiceTarget[];
-  readonly readMs: number;
 }
 
 /** For metrics. */
@@ -91,12 +82,12 @@ export class Relay implements Subsystem {
   /** For each tunnel from a child or the parent, the function that ends it. */
   readonly #endServed = new Map<Duplex, () => void>();
   readonly #memberTunnels = new MemberTunnels();
-  /** What the parent has listed, by the instance that uses a service. */
-  readonly #parentTargets = new Map<string, ParentTargets>();
+  readonly #parentTargets: ParentTargets;
 
   constructor(components: RelayComponents) {
     this.#components = components;
     this.#toParent = new KeptTunnel(() => components.parent.openTunnel());
+    this.#parentTargets = new ParentTargets(components.clock, this.#toParent);
   }
 
   /**
@@ -115,10 +106,11 @@ export class Relay implements Subsystem {
       const [instance, service = '', target] = [INSTANCE, SERVICE, TARGET].map((name) =>
         textOf(request.headers[name]),
       );
-      const use = { child, instance, service };
+      const scope = request.headers[SCOPE] === 'anywhere' ? 'anywhere' : undefined;
+      const use = { child, instance, service, scope } as const;
       if (MIGRATION in request.headers) this.#answer(request, () => this.#migrate(child, request));
       else if (service.startsWith(ABOVE))
-        this.#serveUser(request, textOf(request.headers[KEY]), () =>
+        this.#serveUser(request, { child, key: textOf(request.headers[KEY]) }, () =>
           this.#context().published.findFor(child, service),
         );
       else if (target === undefined) this.#list(request, () => this.#targetsOf(use));
@@ -131,7 +123,7 @@ export class Relay implements Subsystem {
   serveReplica(key: string, connection: Duplex): void {
     this.#memberTunnels.add(`replica ${key}`, connection);
     serveTunnel(connection, (request) =>
-      this.#serveUser(request, key, () =>
+      this.#serveUser(request, { child: null, key }, () =>
         this.#context().published.findHere(textOf(request.headers[SERVICE]) ?? ''),
       ),
     );
@@ -191,33 +183,45 @@ export class Relay implements Subsystem {
     other.on('data', count);
   }
 
-  /** `find`: the service, as in `PublishedPort`. It throws if the request is not allowed (U6). */
-  #serveUser(request: StreamRequest, key: string | undefined, find: () => string): void {
+  /**
+   * `child`: the cluster that opens the port, or null for a replica. `find`: the service, as in
+   * `PublishedPort`. It throws if the request is not allowed (U6).
+   */
+  #serveUser(
+    request: StreamRequest,
+    { child, key }: { readonly child: string | null; readonly key: string | undefined },
+    find: () => string,
+  ): void {
     const target = textOf(request.headers[TARGET]);
-    if (target === undefined) this.#list(request, async () => this.#targetsForUsers(find()));
-    else this.#answer(request, async () => this.#connectUser(find(), target, key));
+    if (target === undefined) this.#list(request, async () => this.#targetsForUsers(find(), child));
+    else this.#answer(request, async () => this.#connectUser(find(), child, target, key));
   }
 
-  /** Those of this site, or else those that the parent lists. */
-  async #targetsForUsers(service: string): Promise<readonly ServiceTarget[]> {
-    const ready = () => readyForUsers(this.#context(), service);
+  /** Those at or below this orchestrator, or else those that the parent lists. */
+  async #targetsForUsers(service: string, child: string | null): Promise<readonly ServiceTarget[]> {
+    const ready = () => readyForUsers(this.#context(), service, child);
     if (ready().length === 0) await this.#wake(service, () => ready().length > 0);
-    if (ready().length > 0 || !service.startsWith(ABOVE))
+    if (ready().length > 0 || !this.#mayAskParent(service, child))
       return ready().flatMap((instance) => targetsOf(this.#context(), instance, null));
     const above = await listTargets(await this.#toParent.get(), undefined, service);
     return above.map((one) => ({ ...one, id: ABOVE + one.id, isHere: false }));
   }
 
+  #mayAskParent(service: string, child: string | null): boolean {
+    return service.startsWith(ABOVE) && !this.#context().published.staysInSite(service, child);
+  }
+
   async #connectUser(
     service: string,
+    child: string | null,
     target: string,
     key: string | undefined,
   ): Promise<OpenedStream> {
-    if (target.startsWith(ABOVE)) {
+    if (target.startsWith(ABOVE) && this.#mayAskParent(service, child)) {
       const choice = { [SERVICE]: service, [TARGET]: target.slice(ABOVE.length), [KEY]: key };
       return (await this.#toParent.get()).open(choice);
     }
-    const instance = readyForUsers(this.#context(), service).find(({ id }) =>
+    const instance = readyForUsers(this.#context(), service, child).find(({ id }) =>
       standsFor(id, target),
     );
     if (instance) return this.#connectTo(instance, key, target);
@@ -236,11 +240,15 @@ export class Relay implements Subsystem {
     const isReady = () => findUsedService(this.#context(), use).instances?.length !== 0;
     if (found.instances?.length === 0 && (await this.#wake(use.service, isReady)))
       found = findUsedService(this.#context(), use);
-    const above = found.instances ? [] : await this.#listAbove(found.assignment, use.service);
+    const above = found.instances
+      ? []
+      : await this.#parentTargets.list(this.#components.core.state, use.service, found);
     const targets = targetsFor(this.#context(), use, found, above);
+    if (targets.length > 0) return targets;
     // After an empty list, a node would end its sessions with all instances.
-    if (targets.length === 0 && !this.#components.core.areChildrenKnown)
+    if (!this.#components.core.areChildrenKnown)
       throw new CodedError('unavailable', 'not all nodes have connected yet');
+    checkLocalInstance(this.#context(), use, found);
     return targets;
   }
 
@@ -265,51 +273,17 @@ export class Relay implements Subsystem {
     }
   }
 
-  /**
-   * While the parent does not answer, its last answer counts, so a cut-off site keeps working.
-   * `assignment`: the id that the parent has for the instance that connects.
-   */
-  async #listAbove(
-    assignment: string | undefined,
-    service: string,
-  ): Promise<readonly ServiceTarget[]> {
-    const { clock, core } = this.#components;
-    const key = `${assignment}/${service}`;
-    const last = this.#parentTargets.get(key);
-    if (last && clock.elapsedMs() - last.readMs < LIST_AGE_MS) return last.targets;
-    const answer = this.#askParent(key, assignment, service);
-    const known = last?.targets ?? assignedTargets(core.state, assignment, service);
-    if (known.length === 0) return answer;
-    const late = sleep(clock, PARENT_ANSWER_MS).then(() => known);
-    return Promise.race([answer, late]).catch((error: unknown) => {
-      if (error instanceof CodedError && error.code !== 'not_found') return known;
-      this.#parentTargets.delete(key);
-      throw error;
-    });
-  }
-
-  async #askParent(
-    key: string,
-    assignment: string | undefined,
-    service: string,
-  ): Promise<readonly ServiceTarget[]> {
-    const targets = await listTargets(await this.#toParent.get(), assignment, service);
-    if (this.#parentTargets.size >= limits.instances) this.#parentTargets.clear();
-    this.#parentTargets.set(key, { targets, readMs: this.#components.clock.elapsedMs() });
-    return targets;
-  }
-
   async #connect(use: ServiceUse, target: string, request: StreamRequest): Promise<OpenedStream> {
     const { state } = this.#components.core;
     const key = this.#keyOf(use.child, request);
     if (target.startsWith(ABOVE)) {
-      const { assignment, instances } = findUsedService(this.#context(), use);
+      const { assignment, instances, scope } = findUsedService(this.#context(), use);
       // The name means the service of this site, not one of the parent with the same name (U1).
       if (instances !== null)
         throw new CodedError('not_found', `${target} among the instances of ${use.service}`);
       return (await this.#toParent.get()).open({
-        ...(assignment && { [INSTANCE]: assignment }),
-        ...{ [SERVICE]: use.service, [TARGET]: target.slice(ABOVE.length), [KEY]: key },
+        ...headersOfUse(assignment, use.service, scope),
+        ...{ [TARGET]: target.slice(ABOVE.length), [KEY]: key },
       });
     }
     const targets = await this.#targetsOf(use);

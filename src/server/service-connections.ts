@@ -12,7 +12,7 @@ import type {
   TargetPort,
 } from '../core/model/connections.ts';
 import { CodedError } from '../core/model/errors.ts';
-import { listTargets } from './list-targets.ts';
+import { isRefusal, listTargets } from './list-targets.ts';
 import { TargetSession, type TargetSessionComponents } from './target-session.ts';
 
 export interface ServiceConnectionsComponents extends TargetSessionComponents {
@@ -85,7 +85,7 @@ export class ServiceConnections {
         if (stream) return stream;
         break;
       } catch (error) {
-        const isTransient = error instanceof CodedError && error.code !== 'not_found';
+        const isTransient = error instanceof CodedError && !isRefusal(error);
         if (!isTransient || this.#isEnded || clock.elapsedMs() >= untilMs) throw error;
         this.#problem = error.message;
         await sleep(clock, RETRY_MS);
@@ -240,7 +240,7 @@ export class ServiceConnections {
     try {
       this.#keep(await listTargets(await tunnel.get(), this.#instance, this.#service));
     } catch (error) {
-      if (this.#isShared && error instanceof CodedError && error.code === 'not_found')
+      if (isRefusal(error) && (this.#isShared || error.code === 'no_local_instance'))
         this.#keep([]);
       throw error;
     }

@@ -167,7 +167,7 @@ beforeAll(async () => {
   await site.apply('root', 'client', {
     command: [process.execPath, '-e', CLIENT],
     env: { SOCKETS: sockets },
-    uses: [{ service: 'db', choose: 'round-robin' }, { service: 'far' }],
+    uses: [{ service: 'db', choose: 'round-robin', scope: 'anywhere' }, { service: 'far' }],
     placement: { node: 'garching-2' },
     resources: { cpu: 0.1, memory: '512Mi' },
   });

@@ -26,6 +26,7 @@ const DIRECTORIES: Readonly<Record<string, readonly Destination[]>> = {
   elsewhere: [destination('2001:db8::9:8080', '2001:db8::9')],
   hostile: [destination('hostile-1', `${'x'.repeat(64)}.example.net`)],
   asleep: [],
+  local: [],
   'web.shop': [destination('shop_web-2', '198.51.100.2')],
 };
 
@@ -35,6 +36,7 @@ const directoryOf = (
 ): ServiceDirectory => ({
   ...{ service, moves: [], measured: [], startsOnDemand: false },
   destinations: [...destinations],
+  ...(service === 'local' && { staysInSite: true }),
 });
 
 const zoneWith = (directories: typeof DIRECTORIES, hasParent = false) =>
@@ -136,6 +138,7 @@ describe('the answer to', () => {
     ['A', '.', 'REFUSED'],
     ['AXFR', ZONE, 'REFUSED'],
     ['A', `asleep.${ZONE}`, 'SERVFAIL'],
+    ['A', `local.${ZONE}`, 'NOERROR'],
   ])('%s %s is %s', async (type, name, rcode) => {
     expect((await ask(type, name)).rcode).toBe(rcode);
   });

@@ -130,8 +130,10 @@ export class DnsZone {
   ): Promise<DnsAnswer> {
     const user = locateUser(address, this.#components.positions);
     const directory = await this.#components.services.directoryFor(service, user);
-    // Resolvers would keep an empty answer.
-    if (directory.destinations.length === 0 && !directory.published) return emptyAnswer('SERVFAIL');
+    // Resolvers would cache an empty answer. After SERVFAIL they ask the next server of the zone,
+    // which for a per-site service would name the instance of another site.
+    if (directory.destinations.length === 0 && !directory.published && !directory.staysInSite)
+      return emptyAnswer('SERVFAIL');
     const hasRecords = (destination: Destination) => recordsOf(destination).answers.length > 0;
     const chosen = chooseDestination(directory, user, hasRecords);
     return chosen

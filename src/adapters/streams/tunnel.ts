@@ -16,8 +16,8 @@ import {
 import type { Duplex } from 'node:stream';
 import { limits } from '../../core/base/limits.ts';
 import { FIRST_WINDOWS } from '../../core/connections/receive-windows.ts';
-import { TUNNEL_PATH } from '../../core/model/connections.ts';
-import { CodedError, withoutTitle } from '../../core/model/errors.ts';
+import { FINAL_REFUSALS, TUNNEL_PATH } from '../../core/model/connections.ts';
+import { CodedError, type ErrorCode, withoutTitle } from '../../core/model/errors.ts';
 import { FlowControl } from './flow-control.ts';
 
 const PROTOCOL = 'tendril-tunnel';
@@ -173,8 +173,8 @@ export class Tunnel {
   }
 }
 
-function codeIn(headers: IncomingHttpHeaders): 'not_found' | 'unavailable' {
-  return headers[CODE_HEADER] === 'not_found' ? 'not_found' : 'unavailable';
+function codeIn(headers: IncomingHttpHeaders): ErrorCode {
+  return FINAL_REFUSALS.find((code) => code === headers[CODE_HEADER]) ?? 'unavailable';
 }
 
 /** The other end may be hostile, and an error here would end the process. */

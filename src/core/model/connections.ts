@@ -13,6 +13,8 @@ export const CONNECTIONS_PATH = '/v1/connections';
 export const INSTANCE = 'tendril-instance';
 export const SERVICE = 'tendril-service';
 export const TARGET = 'tendril-target';
+/** The `scope` of a use that a cluster has declared, and its parent therefore does not know. */
+export const SCOPE = 'tendril-scope';
 /** The fingerprint of the key of the node at the other end. */
 export const KEY = 'tendril-key';
 /** In a request, asks for a direct way. In the answer: the URL where the node accepts others. */
@@ -52,6 +54,13 @@ export const METRICS_PORT = 'metrics';
 
 export const TARGET_CHOICES = ['any', 'round-robin', 'nearest'] as const;
 export type TargetChoice = (typeof TARGET_CHOICES)[number];
+
+/** Lets connections to a `per-cluster` or `per-node` service leave their site (ADR 0052). */
+export const connectionScopeSchema = z.optional(z.literal('anywhere', 'anywhere, or leave it out'));
+export type ConnectionScope = z.output<typeof connectionScopeSchema>;
+
+/** Errors that cross a tunnel unchanged, and are not retried. All others become `unavailable`. */
+export const FINAL_REFUSALS = ['not_found', 'no_local_instance'] as const;
 
 /** Stands before the name of a service, or the id of an instance, that only the parent knows. */
 export const ABOVE = '../';

@@ -198,6 +198,11 @@ const table = {
     message: 'Temporarily unavailable',
     hint: 'Try again. If it fails again: tendril doctor.',
   },
+  no_local_instance: {
+    status: 503,
+    message: 'No ready instance at this site',
+    hint: 'Check the instances of the service at this site. To allow other sites, set scope: anywhere.',
+  },
   not_leading: {
     status: 503,
     message: 'This replica is not the leader',

@@ -3,6 +3,7 @@ import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
 import { FULL_NAME_SOURCE } from '../base/namespaces.ts';
+import { connectionScopeSchema } from './connections.ts';
 import { fullNameSchema } from './names.ts';
 
 const NAME = NAME_PATTERN.source.slice(1, -1);
@@ -39,6 +40,7 @@ export const publishSchema = z
         certificate: z.optional(fullNameSchema),
         /** Whether the program gets the user's address in a header. */
         proxyProtocol: z._default(z.boolean(), false),
+        scope: connectionScopeSchema,
       })
       .check(
         z.refine(({ certificate, host }) => certificate === undefined || host !== undefined, {
@@ -56,6 +58,8 @@ export const publishedPortSchema = z.strictObject({
   port: portNumber,
   host: z.optional(hostSchema),
   proxyProtocol: z._default(z.boolean(), false),
+  /** Users reach only instances at the site that opens the port (ADR 0052). */
+  staysInSite: z.optional(z.literal(true)),
   /** The name of the service, with `../` for each level between this orchestrator and its own. */
   service: z
     .string()

@@ -170,6 +170,8 @@ export const serviceDirectorySchema = z.strictObject({
    * Whether it may end for lack of users, and has no ready instance now. A question starts one.
    */
   startsOnDemand: z.boolean(),
+  /** The service runs at each site, so no other server of the zone may answer for this one. */
+  staysInSite: z.optional(z.literal(true)),
   /** A new leader has not heard all children, so an earlier directory may contain more. */
   isIncomplete: z.optional(z.literal(true)),
 });

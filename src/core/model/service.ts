@@ -10,7 +10,6 @@ import { limits } from '../base/limits.ts';
 import { FULL_NAME_PATTERN } from '../base/namespaces.ts';
 import type { InstanceBlob } from './artifact.ts';
 import { forManifests } from './compatibility.ts';
-import { TARGET_CHOICES } from './connections.ts';
 import { checkContainer, hostAccessFields, IMAGE_PULL_POLICIES } from './container.ts';
 import { checkDeclaredSpec } from './declared-spec.ts';
 import { deviceCountsSchema } from './devices.ts';
@@ -26,13 +25,13 @@ import {
 import { checkHealthPorts, healthSchema } from './health.ts';
 import { labelsSchema } from './labels.ts';
 import { fullNameSchema, metadataSchema, sharedWithSchema } from './names.ts';
-import { nearnessSchema } from './nearness.ts';
 import { objectUseSchema } from './object.ts';
 import { publishSchema } from './publish.ts';
 import { DEFAULT_STOP_GRACE_MS } from './runtime-abilities.ts';
 import type { UsedSecrets } from './secrets.ts';
 import { checkUserPorts, selfOrganisingSchema } from './self-organising.ts';
 import { disconnectSchema, restartSchema, updateSchema } from './update-and-restart.ts';
+import { usesSchema } from './uses.ts';
 import { checkHasVariants, checkVariants, variantsSchema } from './variant-schema.ts';
 import { checkVm } from './vm.ts';
 import { checkVolumes, volumesSchema } from './volume.ts';
@@ -189,32 +188,6 @@ const REPLICAS_HINT = `expected a whole number up to ${limits.replicas}, per-nod
 const replicas = z.union(
   [z.int().check(z.minimum(0), z.maximum(limits.replicas)), z.enum(COVERAGES)],
   REPLICAS_HINT,
-);
-
-const hostNameSchema = z
-  .string()
-  .check(
-    z.regex(
-      /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]{0,251}[A-Za-z0-9_])?$/,
-      'a host name has letters, digits and ". _ -"',
-    ),
-  );
-const useSchema = z.strictObject({
-  service: fullNameSchema,
-  /** More host names under which the program finds it. */
-  names: z._default(z.array(hostNameSchema).check(z.maxLength(limits.usedServiceNames)), []),
-  /** Which of its instances gets a connection. */
-  choose: z._default(z.enum(TARGET_CHOICES), 'any'),
-  near: z.optional(nearnessSchema),
-  /** The name of one of its ports. Without it, the first one. */
-  port: z.optional(nameSchema),
-});
-const usesSchema = z.array(useSchema).check(
-  z.maxLength(limits.usedServices),
-  z.refine(
-    (uses) => areDistinct(uses.flatMap(({ names, service }) => [service, ...names])),
-    'a name is there twice',
-  ),
 );
 
 const common = {

@@ -16,14 +16,16 @@ import type { ServiceSpec } from '../model/service.ts';
 import type { OrchestratorContext } from './context.ts';
 import { withoutChanges } from './desired.ts';
 import type { ObservedChild } from './observed-child.ts';
+import { isForEachPlace } from './places.ts';
 import { PublishedAddresses } from './published-addresses.ts';
+import { instancesOfOwnSite } from './site-scope.ts';
 import type { OrchestratorState } from './state.ts';
 
 export class PublishedPorts {
   readonly addresses: PublishedAddresses;
   readonly #context: OrchestratorContext;
   /** What own services declare, by key. */
-  readonly #declared = new Map<string, ServiceSpec['publish']>();
+  readonly #declared = new Map<string, ServiceSpec>();
   /** Those of the parent included. The same object while nothing has changed. */
   #all: readonly PublishedPort[] = [];
   #here: readonly PublishedPort[] = [];
@@ -81,6 +83,21 @@ export class PublishedPorts {
   }
 
   /**
+   * Whether users of the service have to stay within their site (U7). `service`: as `findFor` or
+   * `findHere` returns it. `child`: the cluster that opens the port, or null for this orchestrator.
+   */
+  staysInSite(service: string, child: string | null): boolean {
+    if (child === null) return this.here.some((one) => one.service === service && one.staysInSite);
+    // If only some ports of a region may leave their site, the region tells them apart.
+    return this.portsOf(child).every((one) => one.service !== ABOVE + service || one.staysInSite);
+  }
+
+  /** Whether a port marks the service with this name as per-site, even before it is assigned. */
+  isPerSite(name: string): boolean {
+    return this.#portsNamed(name).some(({ staysInSite }) => staysInSite);
+  }
+
+  /**
    * The keys under which the published service runs here. For one of an orchestrator above, these
    * are its instances at this site. They publish the same port, unlike those of another service
    * with the same name.
@@ -101,11 +118,8 @@ export class PublishedPorts {
    * an orchestrator above.
    */
   openPortsOf(name: string): readonly OpenPort[] {
-    this.#refresh();
-    const isOwn = this.#context.state.services.has(name);
     const closed = [...this.#closed.values()].flat();
-    return this.#all
-      .filter(({ service }) => (isOwn ? service === name : service.endsWith(ABOVE + name)))
+    return this.#portsNamed(name)
       .filter((one) => !closed.some(({ reason: _, ...port }) => isEqual(port, one)))
       .flatMap(({ at, host, port }) =>
         this.addresses.at(at).map((address) => ({ at, address, port, ...(host && { host }) })),
@@ -139,13 +153,13 @@ export class PublishedPorts {
   /** Why users cannot reach an own service everywhere. Empty: they can. */
   problemOf(service: string): string {
     const { children, name } = this.#context.state;
-    for (const place of this.#declared.get(service)?.flatMap(({ at }) => at) ?? []) {
+    for (const place of this.#declared.get(service)?.publish.flatMap(({ at }) => at) ?? []) {
       const [first = ''] = place.split('/');
       if (place !== name && children.get(first)?.record.kind !== 'cluster')
         return `its port cannot open at ${place}: there is no cluster ${first}`;
     }
     const closed = [...this.#closed.values()].flat().find((port) => port.service === service);
-    return closed ? this.#describe(closed) : '';
+    return closed ? this.#describe(closed) : this.#findPortWithoutInstance(service);
   }
 
   /** Called after each input. */
@@ -165,6 +179,29 @@ export class PublishedPorts {
     this.#sent.delete(name);
     this.addresses.noteReport(name, []);
     this.#noteClosed(name, []);
+  }
+
+  #portsNamed(name: string): readonly PublishedPort[] {
+    this.#refresh();
+    const isOwn = this.#context.state.services.has(name);
+    return this.#all.filter(({ service }) =>
+      isOwn ? service === name : service.endsWith(ABOVE + name),
+    );
+  }
+
+  /** Explains a port at a site where the per-site service does not run. Empty: there is none. */
+  #findPortWithoutInstance(service: string): string {
+    if (!this.#declared.has(service)) return '';
+    const { state } = this.#context;
+    const instances = state.instancesOf(service);
+    const children = new Set(instances.map(({ child }) => child));
+    const hasInstance = (at: string) =>
+      at === ''
+        ? instancesOfOwnSite(state, instances).length > 0
+        : children.has(at.split('/')[0] ?? '');
+    const port = this.#portsNamed(service).find((one) => one.staysInSite && !hasInstance(one.at));
+    if (!port || instances.length === 0) return '';
+    return `port ${port.port} at ${port.at || state.name} has no instance at its site; to reach other sites, set scope: anywhere in publish`;
   }
 
   #send(name: string, link: ObservedChild): void {
@@ -223,9 +260,9 @@ export class PublishedPorts {
   }
 
   #noteService(key: string): void {
-    const publish = declaredPorts(this.#context.state, key);
-    if (publish === this.#declared.get(key)) return;
-    if (publish) this.#declared.set(key, publish);
+    const spec = publishingSpec(this.#context.state, key);
+    if (spec === this.#declared.get(key)) return;
+    if (spec) this.#declared.set(key, spec);
     else this.#declared.delete(key);
     this.#isOutdated = true;
   }
@@ -235,12 +272,13 @@ export class PublishedPorts {
     if (!this.#isOutdated && this.#ofParent === parentPublished) return;
     this.#isOutdated = false;
     this.#ofParent = parentPublished;
-    const own = [...this.#declared].flatMap(([service, publish]) =>
-      publish.flatMap(({ at, certificate: _, ...port }) =>
+    const own = [...this.#declared].flatMap(([service, spec]) =>
+      spec.publish.flatMap(({ at, certificate: _, scope, ...port }) =>
         (at.length === 0 ? [''] : at).map((place) => ({
           ...port,
           at: place === name ? '' : place,
           service,
+          ...(isForEachPlace(spec) && scope !== 'anywhere' && { staysInSite: true as const }),
         })),
       ),
     );
@@ -251,14 +289,11 @@ export class PublishedPorts {
 }
 
 /** Undefined: the service publishes nothing. The spec of an instance of the parent counts there. */
-function declaredPorts(
-  { services }: OrchestratorState,
-  key: string,
-): ServiceSpec['publish'] | undefined {
+function publishingSpec({ services }: OrchestratorState, key: string): ServiceSpec | undefined {
   const service = services.get(key);
   if (!service || service.owner === 'parent' || service.deleting) return undefined;
-  const publish = service.specs.get(service.generation)?.publish;
-  return publish?.length ? publish : undefined;
+  const spec = service.specs.get(service.generation);
+  return spec?.publish.length ? spec : undefined;
 }
 
 /** The same ports from the view of a cluster. */

@@ -13,6 +13,7 @@ import {
   positionOfInstance,
 } from './destinations.ts';
 import type { ServiceRecord } from './records.ts';
+import { instancesOfOwnSite, isSite, staysInSite } from './site-scope.ts';
 import type { UserContext } from './user-context.ts';
 import type { ViewContext } from './views.ts';
 
@@ -28,9 +29,12 @@ export function serviceDirectory(
   const { observations, state } = context;
   const own = state.services.get(name);
   const services = own ? [own] : state.servicesOfParent(name);
-  const published = publishedDestinations(name, context);
-  if (services.length === 0 && published.length === 0) return null;
-  const instances = services.flatMap(({ key }) => state.instancesOf(key));
+  const isPerSite = services.some((one) => staysInSite(one)) || context.published.isPerSite(name);
+  const isLocal = isPerSite && isSite(state); // U7
+  const published = publishedDestinations(name, context, isLocal);
+  if (services.length === 0 && published.length === 0 && !isLocal) return null;
+  const all = services.flatMap(({ key }) => state.instancesOf(key));
+  const instances = isLocal ? instancesOfOwnSite(state, all) : all;
   const destinations = instances.flatMap((one) =>
     destinationsOf(one, state.specOf(one), observations),
   );
@@ -58,6 +62,7 @@ export function serviceDirectory(
     service: name,
     destinations: destinations.map(({ hasRoom, ...destination }) => destination),
     ...(published.length > 0 && { published }),
+    ...(isLocal && { staysInSite: true }),
     moves: [...moves].map(([network, destination]) => ({
       network,
       destination: destinations.indexOf(destination),
@@ -72,8 +77,10 @@ export function serviceDirectory(
 function publishedDestinations(
   name: string,
   { observations, published, state }: ViewContext,
+  isLocal: boolean,
 ): Destination[] {
-  return published.openPortsOf(name).map(({ address, at, port }, number) => {
+  const ports = published.openPortsOf(name).filter(({ at }) => !isLocal || at === '');
+  return ports.map(({ address, at, port }, number) => {
     const [child = ''] = at.split('/');
     const position = positionOfInstance({ child }, observations);
     // It is a label in DNS, too.

@@ -7,13 +7,14 @@
 import { levelOf } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf, namespaceOfId } from '../base/namespaces.ts';
-import { ABOVE, type ServiceTarget } from '../model/connections.ts';
+import { ABOVE, type ConnectionScope, type ServiceTarget } from '../model/connections.ts';
 import { CodedError } from '../model/errors.ts';
 import { isSilent } from './failure-detection.ts';
 import { isSharedWith } from './namespace-borders.ts';
 import { isForEachPlace } from './places.ts';
 import type { InstanceRecord, ServiceRecord } from './records.ts';
 import { assignmentOf, parentKey } from './services.ts';
+import { instancesOfOwnSite, isAtSiteOf, isNode, staysInSite } from './site-scope.ts';
 import type { OrchestratorState } from './state.ts';
 import type { ViewContext } from './views.ts';
 
@@ -23,6 +24,8 @@ export interface ServiceUse {
   /** Missing if the cluster `child` has declared the instance, and so has checked the use. */
   readonly instance?: string | undefined;
   readonly service: string;
+  /** Counts only without `instance`. Otherwise the spec of the instance has the scope. */
+  readonly scope?: ConnectionScope;
 }
 
 export interface UsedService {
@@ -30,25 +33,60 @@ export interface UsedService {
   readonly instances: readonly InstanceRecord[] | null;
   /** For the parent: the id that it has for the instance that connects. */
   readonly assignment?: string | undefined;
+  readonly scope?: ConnectionScope;
+  /** Whether `instances` is limited to the site of the child (U7). */
+  readonly isPerSite?: boolean;
 }
 
 /** Throws `not_found` if the use is not declared (U1), or the service is not shared (NS4). */
 export function findUsedService(context: ViewContext, use: ServiceUse): UsedService {
   const { state } = context;
   const { child, instance, service } = use;
-  const owner = instance === undefined ? null : declaringService(context, use);
-  if (owner?.owner === 'parent') return { instances: null, assignment: assignmentOf(owner) };
+  const { owner, scope } =
+    instance === undefined ? { owner: null, scope: use.scope } : findDeclaration(context, use);
+  if (owner?.owner === 'parent') return findAbove(context, { ...use, scope }, assignmentOf(owner));
   if (instance === undefined && state.children.get(child)?.record.kind !== 'cluster')
     throw new CodedError('not_found', 'an instance of this node');
   const user = owner ? namespaceOf(owner.service) : DEFAULT_NAMESPACE;
   // Only `default` reaches across levels. Other namespaces of the same name are unrelated.
   const crossesLevels = user === DEFAULT_NAMESPACE && namespaceOf(service) === DEFAULT_NAMESPACE;
   const used = state.services.get(service);
-  if (used?.owner === 'user' && (owner ? isSharedWith(used, user) : crossesLevels))
-    return { instances: readyInstances(context, used.key) };
+  if (used?.owner === 'user' && (owner ? isSharedWith(used, user) : crossesLevels)) {
+    const instances = reachableInstances(context, { ...use, scope }, used);
+    return { instances, isPerSite: staysInSite(used, scope) };
+  }
   if (state.upstream === null || !crossesLevels)
     throw new CodedError('not_found', `service ${service}`);
-  return { instances: null };
+  return findAbove(context, { ...use, scope }, undefined);
+}
+
+/** A site resolves the per-site services that it runs by itself, so they never need the uplink. */
+function findAbove(
+  context: ViewContext,
+  use: ServiceUse,
+  assignment: string | undefined,
+): UsedService {
+  const { scope } = use;
+  // An empty id has the level of the parent, which is next in the lookup of a name.
+  const assigned = assignedServices(context.state, assignment ?? '', use.service);
+  const perSite = assigned.filter((one) => !one.deleting && staysInSite(one, scope));
+  if (perSite.length === 0) return { instances: null, assignment, scope };
+  const instances = perSite.flatMap((one) => reachableInstances(context, use, one));
+  return { instances, isPerSite: true };
+}
+
+function reachableInstances(
+  context: ViewContext,
+  { child, scope }: ServiceUse,
+  service: ServiceRecord,
+): readonly InstanceRecord[] {
+  const { state } = context;
+  if (!staysInSite(service, scope)) return readyInstances(context, service.key);
+  // A cluster knows which of its copies are ready. Its report only says whether all of them are.
+  const instances = isNode(state, child)
+    ? readyInstances(context, service.key)
+    : state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
+  return instances.filter((one) => isAtSiteOf(state, child, one));
 }
 
 /**
@@ -57,15 +95,32 @@ export function findUsedService(context: ViewContext, use: ServiceUse): UsedServ
  */
 export function targetsFor(
   context: ViewContext,
-  { child }: ServiceUse,
-  { instances }: UsedService,
+  use: ServiceUse,
+  { instances, scope }: UsedService,
   above: readonly ServiceTarget[],
 ): readonly ServiceTarget[] {
   const here = (found: readonly InstanceRecord[]): ServiceTarget[] =>
-    found.flatMap((instance) => targetsOf(context, instance, child));
+    found.flatMap((instance) => targetsOf(context, instance, use.child));
   if (instances !== null) return here(instances);
-  return above.flatMap((one) =>
-    one.isHere ? here(readyCopies(context, one.id)) : [{ ...one, id: ABOVE + one.id }],
+  return above.flatMap((one) => {
+    if (!one.isHere) return { ...one, id: ABOVE + one.id };
+    const assigned = context.state.services.get(parentKey(one.id));
+    return assigned ? here(reachableInstances(context, { ...use, scope }, assigned)) : [];
+  });
+}
+
+/** For an empty list of targets: throws `no_local_instance` if the reason is U7. */
+export function checkLocalInstance(
+  { state }: ViewContext,
+  { child, service }: ServiceUse,
+  { isPerSite, scope }: UsedService,
+): void {
+  if (!(isPerSite ?? state.servicesOfParent(service).some((one) => staysInSite(one, scope))))
+    return;
+  const site = isNode(state, child) ? state.name : child;
+  throw new CodedError(
+    'no_local_instance',
+    `connections to ${service} stay within ${site}, unless uses says scope: anywhere`,
   );
 }
 
@@ -84,9 +139,20 @@ export function targetsOf(
   return copiesOf(context, instance).map((copy) => ({ id: copy, isHere: false, ...silence }));
 }
 
-/** `service`: as in `PublishedPort`. */
-export function readyForUsers(context: ViewContext, service: string): readonly InstanceRecord[] {
-  return context.published.runningHere(service).flatMap((key) => readyInstances(context, key));
+/**
+ * `service`: as in `PublishedPort`. `child`: the cluster that opens the port, or null for this
+ * orchestrator.
+ */
+export function readyForUsers(
+  context: ViewContext,
+  service: string,
+  child: string | null,
+): readonly InstanceRecord[] {
+  const { published, state } = context;
+  const ready = published.runningHere(service).flatMap((key) => readyInstances(context, key));
+  if (!published.staysInSite(service, child)) return ready;
+  // A cluster needs no help to reach its own instances.
+  return child === null ? instancesOfOwnSite(state, ready) : [];
 }
 
 /** Whether the target is this instance, or one of its copies. */
@@ -126,11 +192,21 @@ export function assignedTargets(
   assignment: string | undefined,
   service: string,
 ): readonly ServiceTarget[] {
+  const assigned = assignedServices(state, assignment, service);
+  return assigned.map((one) => ({ id: assignmentOf(one), isHere: true }));
+}
+
+/** Those that were declared at the same level as `assignment`, or at any level without it. */
+function assignedServices(
+  state: OrchestratorState,
+  assignment: string | undefined,
+  service: string,
+): readonly ServiceRecord[] {
   const isMeant = (id: string) => assignment === undefined || levelOf(id) === levelOf(assignment);
   const user = namespaceOfId(assignment ?? '');
-  const shared = state.servicesOfParent(service).filter((one) => isSharedWith(one, user));
-  const ids = shared.map(assignmentOf).filter(isMeant);
-  return ids.map((id) => ({ id, isHere: true }));
+  return state
+    .servicesOfParent(service)
+    .filter((one) => isSharedWith(one, user) && isMeant(assignmentOf(one)));
 }
 
 /** Whether the service has no instance while it has no users. */
@@ -144,16 +220,17 @@ export function readyCopies(context: ViewContext, assignment: string): readonly 
   return readyInstances(context, parentKey(assignment));
 }
 
-function declaringService(
+function findDeclaration(
   { state }: ViewContext,
   { child, instance: id = '', service: used }: ServiceUse,
-): ServiceRecord {
+): { readonly owner: ServiceRecord; readonly scope: ConnectionScope } {
   const instance = state.instances.get(id);
   const service = state.services.get(instance?.service ?? '');
   const spec = service?.specs.get(instance?.generation ?? 0);
-  if (!service || instance?.child !== child || !spec?.uses.some((use) => use.service === used))
+  const use = spec?.uses.find((one) => one.service === used);
+  if (!service || instance?.child !== child || !use)
     throw new CodedError('not_found', `service ${used} among those that ${id} uses`);
-  return service;
+  return { owner: service, scope: use.scope };
 }
 
 export function readyInstances(
