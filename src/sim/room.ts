@@ -2,7 +2,7 @@
 import { add, fits, requirementOf } from '../core/capacity/vectors.ts';
 import type { Assignment } from '../core/model/messages.ts';
 import type { ResourceVector } from '../core/model/summary.ts';
-import { volumeOwner } from '../core/model/volume.ts';
+import { hasState, volumeOwner } from '../core/model/volume.ts';
 import { SimulationFailure } from './kernel/failure.ts';
 
 interface Room {
@@ -17,8 +17,8 @@ export function checkRoom({ id, service, spec }: Assignment, room: Room): void {
   const others = running.filter((one) => one.id !== id);
   const rival = others.find(
     (one) =>
-      spec.volumes.length > 0 &&
-      one.spec.volumes.length > 0 &&
+      hasState(spec) &&
+      hasState(one.spec) &&
       volumeOwner(one.id, one.service) === volumeOwner(id, service),
   );
   if (rival) throw new SimulationFailure(`${id} starts on ${name} with the volumes of ${rival.id}`);

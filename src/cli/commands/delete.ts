@@ -1,7 +1,9 @@
 /** `tendril delete KIND NAME... | -f FILE` */
+
 import { type Command, Option } from 'commander';
 import { KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { HOST_FOLDERS } from '../../core/model/volume.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { chooseNamespace, withClient } from '../connect.ts';
 import { kindElsewhere } from '../elsewhere.ts';
@@ -178,7 +180,9 @@ async function nameVolumes(shell: Shell, client: ApiClient, service: string): Pr
     if (error instanceof CodedError && error.code === 'not_found') return [];
     throw error;
   });
-  const volumes = all.filter(({ name }) => name.startsWith(`${service}/`));
+  const volumes = all.filter(
+    ({ name }) => name.startsWith(`${service}/`) && name !== `${service}/${HOST_FOLDERS}`,
+  );
   const names = [...new Set(volumes.map(({ name }) => name))].join(' ');
   const command = `${client.transport.program} delete volume ${names}`;
   if (names !== '') shell.stdout.write(`its data stays; to delete that too: ${command}\n`);

@@ -3,6 +3,7 @@
 import { idPrefixOf } from '../../core/base/namespaces.ts';
 import type { ChildKind } from '../../core/model/membership.ts';
 import type { ServiceView, VersionView } from '../../core/model/views.ts';
+import { describeStateKind, hasState } from '../../core/model/volume.ts';
 
 /** Instances that are gone count: their last events say why they have ended. */
 export function isOfService(subject: string, service: string): boolean {
@@ -19,7 +20,7 @@ export function isOfService(subject: string, service: string): boolean {
 export function whyBound({ spec }: ServiceView, kind: ChildKind, child: string): string | null {
   // An instance for each node or site is stopped, not moved.
   if (typeof spec.replicas !== 'number') return null;
-  if (spec.volumes.length > 0) return `${child} has its volumes`;
+  if (hasState(spec)) return `${child} has its ${describeStateKind(spec)}`;
   return spec.placement[kind] === child ? `its service has placement.${kind}: ${child}` : null;
 }
 

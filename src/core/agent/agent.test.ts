@@ -47,6 +47,22 @@ describe('an agent', () => {
     expect(node.effectsOf('startInstance')).toMatchObject([{}, { assignment: { id: 'web-2' } }]);
   });
 
+  it('waits for a stopping instance of another service that writes to its folder (E8)', () => {
+    const node = new TestNode(null, [], new Set(), { runtimes: ['container'] });
+    const writer = (id: string, service: string, source: string) => ({
+      ...assignment(id, { runtime: 'container', image: 'db', mounts: [{ source, target: '/d' }] }),
+      service,
+    });
+    node.connect();
+    node.want([writer('old-1', 'old', '/srv/db')]);
+    node.started('old-1');
+    node.clearEffects();
+    node.want([writer('new-2', 'new', '/srv/db/'), writer('web-3', 'web', '/srv/web')], ['old-1']);
+    expect(node.effectsOf('startInstance')).toMatchObject([{ assignment: { id: 'web-3' } }]);
+    node.step({ type: 'instanceRemoved', id: 'old-1' });
+    expect(node.effectsOf('startInstance')).toMatchObject([{}, { assignment: { id: 'new-2' } }]);
+  });
+
   it('applies changed settings without a restart, and saves them', () => {
     const node = new TestNode();
     node.connect();

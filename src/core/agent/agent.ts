@@ -28,7 +28,8 @@
  *  E6. A refusal is durable before it is reported. The parent then assigns the instance to another
  *      node, so this node must not start it after a reboot, even if it would fit by then.
  *  E7. Every failure of an instance is a state of that instance.
- *  E8. An instance starts only when no other one is left that has the same volumes.
+ *  E8. An instance starts only when no other one is left that has the same volumes. It also
+ *      waits for a stopping instance that writes to one of its writable host folders.
  */
 import type { Tenant } from '../access/tenants.ts';
 import { unreachable } from '../base/assert.ts';

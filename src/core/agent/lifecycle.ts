@@ -8,7 +8,8 @@
  */
 
 import type { Random } from '../base/prng.ts';
-import { volumeOwner } from '../model/volume.ts';
+import { overlaps, writableFoldersOf } from '../model/host-folders.ts';
+import { hasState, volumeOwner } from '../model/volume.ts';
 import type { AgentInput, EmitEffect, RecoveredInstance } from './contract.ts';
 import { CrashedStarts } from './crashed-starts.ts';
 import type { DesiredState } from './desired-state.ts';
@@ -81,11 +82,15 @@ export class InstanceLifecycle {
 
   /** E8. */
   #areVolumesInUse({ assignment: { id, service, spec } }: InstanceOnNode): boolean {
-    if (spec.volumes.length === 0) return false;
+    if (!hasState(spec)) return false;
     const owner = volumeOwner(id, service);
-    return [...this.#instances.values()].some(({ runtimeAssignment: other }) => {
-      const isOther = other !== null && other.id !== id && other.spec.volumes.length > 0;
-      return isOther && volumeOwner(other.id, other.service) === owner;
+    const folders = writableFoldersOf(spec);
+    const isOwnFolder = (path: string) => folders.some((own) => overlaps(own, path));
+    return [...this.#instances.values()].some(({ isWanted, runtimeAssignment: other }) => {
+      if (other === null || other.id === id || !hasState(other.spec)) return false;
+      if (volumeOwner(other.id, other.service) === owner) return true;
+      // A renamed service must not start while its predecessor still writes to the folder.
+      return !isWanted && writableFoldersOf(other.spec).some(isOwnFolder);
     });
   }
 

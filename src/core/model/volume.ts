@@ -1,11 +1,13 @@
 /**
  * Volumes: folders that a node keeps for a service. They outlive its instances (docs/volumes.md).
  */
+
 import * as z from 'zod/mini';
 import { levelOf, NAME_HINT, NAME_PATTERN, splitLevel } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
 import { FULL_NAME_SOURCE } from '../base/namespaces.ts';
 import { filePathSchema } from './fields.ts';
+import { hostFoldersOf, type SpecWithMounts } from './host-folders.ts';
 
 const volumeSchema = z.strictObject({
   name: z.string().check(z.regex(NAME_PATTERN, `a name has ${NAME_HINT}`)),
@@ -17,9 +19,37 @@ export const volumesSchema = z.array(volumeSchema).check(z.maxLength(limits.volu
 /** `db/data`, see `volumeOwner`. */
 export const VOLUME_PATTERN = new RegExp(`^${FULL_NAME_SOURCE}(?:\\.[1-9]\\d?)?/[a-z0-9-]{1,63}$`);
 
-interface SpecWithVolumes {
-  readonly runtime: string;
+/** Stands for the writable host folders of a service in the list of its volumes. */
+export const HOST_FOLDERS = 'host-folders';
+
+interface SpecWithState extends SpecWithMounts {
   readonly volumes: z.output<typeof volumesSchema>;
+}
+
+/**
+ * Whether instances keep data on their node, in a volume or a writable host folder. Such an
+ * instance stays on its node, and stops before its successor starts (ADR 0056).
+ */
+export function hasState(spec: SpecWithState): boolean {
+  return spec.volumes.length > 0 || writesHostFolder(spec);
+}
+
+function writesHostFolder(spec: SpecWithMounts): boolean {
+  return hostFoldersOf(spec).some(({ isWritable }) => isWritable);
+}
+
+/** The names under which `tendril get volumes` lists the state of a spec. */
+export function volumeNamesOf(spec: SpecWithState): string[] {
+  const names = spec.volumes.map(({ name }) => name);
+  return writesHostFolder(spec) ? [...names, HOST_FOLDERS] : names;
+}
+
+/** What keeps an instance on its node, for messages such as `n1 has its volumes`. */
+export function describeStateKind(spec: SpecWithState): string {
+  return spec.volumes.length === 0 && hostFoldersOf(spec).length > 0 ? 'host folders' : 'volumes';
+}
+
+interface SpecWithVolumes extends SpecWithState {
   readonly selfOrganising?: unknown;
   readonly update: { readonly order?: string | undefined; readonly strategy: string };
 }
@@ -30,22 +60,24 @@ export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
   const issues: z.core.$ZodRawIssue[] = [];
   const refuse = (path: (string | number)[], message: string) =>
     issues.push({ code: 'custom', input: spec, path, message });
-  if (volumes.length === 0) return issues;
+  if (!hasState(spec)) return issues;
+  const kind = describeStateKind(spec);
   for (const [at, { name, path }] of volumes.entries()) {
     const isAbsolute = path.startsWith('/');
     if (runtime === 'container' && !isAbsolute)
       refuse(['volumes', at, 'path'], 'an absolute path in the container');
     if (runtime !== 'container' && isAbsolute)
       refuse(['volumes', at, 'path'], 'a path in the working folder, without "/" at its start');
+    if (name === HOST_FOLDERS) refuse(['volumes', at, 'name'], 'is reserved; choose another name');
     if (volumes.findIndex((other) => other.name === name || other.path === path) < at)
       refuse(['volumes', at], 'another volume has the same name or path');
   }
   if (selfOrganising !== undefined)
-    refuse(['selfOrganising'], 'its instances follow their users, but volumes stay on their node');
+    refuse(['selfOrganising'], `its instances follow their users, but ${kind} stay on their node`);
   if (update.order === 'start-first')
-    refuse(['update', 'order'], 'with volumes, the old instance always stops first');
+    refuse(['update', 'order'], `with ${kind}, the old instance always stops first`);
   if (update.strategy === 'canary')
-    refuse(['update', 'strategy'], 'a canary runs beside the old instance, which has the volumes');
+    refuse(['update', 'strategy'], `a canary runs beside the old instance, which has the ${kind}`);
   return issues;
 }
 

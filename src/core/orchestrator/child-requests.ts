@@ -4,14 +4,15 @@ import { limits } from '../base/limits.ts';
 import { ok } from '../base/result.ts';
 import { isTrustedLabel, TRUSTED_PREFIX } from '../model/labels.ts';
 import { STOP_EVENT } from '../model/views.ts';
+import { describeStateKind } from '../model/volume.ts';
 import { admit, findToken, storeToken } from './admission.ts';
 import { removeReplica, replicaNamed } from './apply-replicas.ts';
 import { addChild, renewChild, subjectOf } from './children.ts';
 import { changeLabels } from './node-labels.ts';
 import { isForEachPlace } from './places.ts';
 import { type RequestHandler, refuseRequest } from './request-handler.ts';
+import { isBoundToData } from './shared-folders.ts';
 import { forgetVolumesOf } from './volume-requests.ts';
-import { hasVolumes } from './volumes.ts';
 
 export const registerChild: RequestHandler<'registerChild'> = (state, request, changes, atMs) => {
   const member = state.children.get(request.name);
@@ -52,8 +53,13 @@ export const drainChild: RequestHandler<'drainChild'> = (state, { child, drainin
   changes.changedChildren.add(child);
   for (const instance of state.instancesOn(child)) {
     changes.changedServices.add(instance.service);
-    if (draining && hasVolumes(state, instance) && !isForEachPlace(state.specOf(instance)))
-      changes.event(`instance/${instance.id}`, `stays: ${child} has its volumes`, 'warning');
+    const spec = state.specOf(instance);
+    if (draining && isBoundToData(state, instance) && !isForEachPlace(spec))
+      changes.event(
+        `instance/${instance.id}`,
+        `stays: ${child} has its ${describeStateKind(spec)}`,
+        'warning',
+      );
   }
   changes.event(
     subjectOf(member),

@@ -1,15 +1,18 @@
 /** Which instances `tendril rebalance` may move, and why the others stay (ADR 0040). */
+
 import { must } from '../base/assert.ts';
 import { ok, type Result } from '../base/result.ts';
 import type { RebalancePlan, RebalanceRequest } from '../model/rebalance.ts';
 import type { RequestRefusal } from '../model/requests.ts';
 import type { ServiceSpec } from '../model/service.ts';
+import { describeStateKind } from '../model/volume.ts';
 import type { MovableInstances, RebalanceInput } from '../placement/rebalance.ts';
 import type { OrchestratorContext } from './context.ts';
 import { describeService } from './module-placer.ts';
 import type { Placer } from './placer.ts';
 import type { InstanceRecord, ServiceRecord } from './records.ts';
 import { refuseRequest } from './request-handler.ts';
+import { isBoundToData } from './shared-folders.ts';
 import { nameWithOwner } from './state.ts';
 import { presentVersion } from './versions.ts';
 
@@ -57,10 +60,12 @@ function reasonToStay(
   const isSettled = (instance: InstanceRecord) =>
     instance.leaving === null && context.observations.isReady(instance);
   for (const service of alike) {
+    const instances = presentInstances(context, service);
     const reason = reasonOfSpec(specOf(service));
     if (reason !== null) return reason;
     if (placer.isBoundByNear(service)) return 'has to stay near another service';
-    const instances = presentInstances(context, service);
+    if (instances.some((one) => isBoundToData(context.state, one)))
+      return `has ${describeStateKind(specOf(service))}`;
     if (instances.some(({ generation }) => generation !== service.generation))
       return 'is being updated';
     if (instances.length !== service.replicas || !instances.every(isSettled))
@@ -70,9 +75,8 @@ function reasonToStay(
   return null;
 }
 
-function reasonOfSpec({ replicas, selfOrganising, update, volumes }: ServiceSpec): string | null {
+function reasonOfSpec({ replicas, selfOrganising, update }: ServiceSpec): string | null {
   if (typeof replicas === 'string') return `runs once ${replicas.replace('-', ' ')}`;
-  if (volumes.length > 0) return 'has volumes';
   if (selfOrganising) return 'follows its users';
   // A migration runs the old and the new instance at the same time.
   const isExclusive = update.order === 'stop-first' || update.strategy === 'recreate';

@@ -156,6 +156,16 @@ export class Placer {
     spec: ServiceSpec,
     request: PlacementRequest,
   ): Result<PlacementResult, readonly RefusalView[]> {
+    const found = this.#find(spec, request);
+    if (found.ok && this.#volumes.handles(spec))
+      this.#volumes.notePlace(spec, request, found.value.child);
+    return found;
+  }
+
+  #find(
+    spec: ServiceSpec,
+    request: PlacementRequest,
+  ): Result<PlacementResult, readonly RefusalView[]> {
     if (this.#isPreparing) return refused([]);
     const { service, steps } = this.#prepared;
     const isOverdue = service === request.service && steps >= PREPARING_STEPS_MAX;
@@ -166,11 +176,12 @@ export class Placer {
     const { child: place = request.place, distant, distantFromUsers } = near.value;
     const exclude = this.#excludedFor(request, distant);
     const demanded = this.#demands.of(spec, request);
-    if (spec.volumes.length > 0) {
-      const asked = { ...request, exclude, nearPlace: place };
-      return this.#volumes.find(spec, asked, this.#candidates.all(), (...among) =>
+    if (this.#volumes.handles(spec)) {
+      const asked = { ...request, exclude, nearPlace: place, demand: demanded.demand };
+      const found = this.#volumes.find(spec, asked, this.#candidates.all(), (...among) =>
         this.#findOnce(demanded, ...among),
       );
+      if (found) return found;
     }
     if (distantFromUsers && distantFromUsers.size > 0) {
       const found = this.#findOnce(demanded, request, new Map([...distantFromUsers, ...exclude]));

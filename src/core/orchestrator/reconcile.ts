@@ -26,6 +26,7 @@
  */
 
 import { must } from '../base/assert.ts';
+import { hasState } from '../model/volume.ts';
 import type { Decision } from './commands.ts';
 import { isSilent, lostAfterMs } from './failure-detection.ts';
 import { advanceLiveMoves } from './live-moves.ts';
@@ -160,7 +161,7 @@ function unplaceRefused(plan: ServicePlan): void {
 
 function keepUsedVolumes(plan: ServicePlan): void {
   const { observations, state } = plan.context;
-  if (![...plan.service.specs.values()].some(({ volumes }) => volumes.length > 0)) return;
+  if (![...plan.service.specs.values()].some(hasState)) return;
   for (const instance of plan.kept) {
     if (unusedVolumes(state, instance).length === 0) continue;
     if (observations.reportOf(instance)?.state === 'RUNNING')

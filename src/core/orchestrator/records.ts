@@ -241,6 +241,8 @@ export interface VolumeSet {
   readonly owner: string;
   readonly child: string;
   names: readonly string[];
+  /** The host folders that its instances could write to. `names` then has `HOST_FOLDERS`. */
+  folders?: readonly string[] | undefined;
   /** Those of `names` whose deletion has begun. A part of their data may be gone. */
   deleting?: readonly string[] | undefined;
   readonly createdAtMs: number;

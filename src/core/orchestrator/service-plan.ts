@@ -6,6 +6,7 @@ import { must } from '../base/assert.ts';
 import { idPrefixOf } from '../base/namespaces.ts';
 import type { Feature } from '../model/features.ts';
 import type { ServiceSpec } from '../model/service.ts';
+import { hasState } from '../model/volume.ts';
 import { mayHaveWork } from './children.ts';
 import type { Decision } from './commands.ts';
 import { positionOfInstance } from './destinations.ts';
@@ -19,10 +20,10 @@ import type {
   ServiceRecord,
   StopReason,
 } from './records.ts';
+import { isBoundToData } from './shared-folders.ts';
 import type { OrchestratorState } from './state.ts';
 import type { UserContext } from './user-context.ts';
 import { versionOf } from './versions.ts';
-import { hasVolumes } from './volumes.ts';
 
 export interface ReconcileContext {
   readonly state: OrchestratorState;
@@ -146,14 +147,14 @@ export class ServicePlan {
     return child === null || isOnOwnNodes ? OWN_NODES : child;
   }
 
-  /** Whether it cannot move, because its volumes are where it is. */
+  /** Whether it cannot move, because its data is on its child. */
   isBound(instance: InstanceRecord): boolean {
-    return instance.child !== null && hasVolumes(this.context.state, instance);
+    return isBoundToData(this.context.state, instance);
   }
 
   /** Whether the old instance of an update ends before the new one starts. */
   get isStopFirst(): boolean {
-    return this.spec.update.order === 'stop-first' || this.spec.volumes.length > 0;
+    return this.spec.update.order === 'stop-first' || hasState(this.spec);
   }
 
   /** Whether the update waits for the user after its first new instance. */

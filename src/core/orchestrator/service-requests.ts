@@ -7,6 +7,7 @@ import { namespaceOf } from '../base/namespaces.ts';
 import { ok } from '../base/result.ts';
 import { CANCELLED } from '../model/live-migration.ts';
 import type { ServiceSpec } from '../model/service.ts';
+import { describeStateKind, hasState } from '../model/volume.ts';
 import { clampReplicas } from './apply-users.ts';
 import type { Changes, RequestAnswer } from './changes.ts';
 import { explainMissing, missingContents, resourcesUsedBy } from './contents.ts';
@@ -22,9 +23,9 @@ import {
 } from './records.ts';
 import { type RequestHandler, type RequestOf, refuseRequest } from './request-handler.ts';
 import { addService, changeService, finishService, markDeleting } from './services.ts';
+import { isBoundToData } from './shared-folders.ts';
 import type { OrchestratorState } from './state.ts';
 import { noteVersion } from './versions.ts';
-import { hasVolumes } from './volumes.ts';
 
 export const applyService: RequestHandler<'applyService'> = (state, request, changes, atMs) => {
   const { name, labels, spec } = request;
@@ -86,7 +87,7 @@ function checkService(
 ): RequestAnswer | null {
   if (wantedInstances(state) + added > limits.instances)
     return refuseRequest('limit_reached', `${limits.instances} instances in one orchestrator`);
-  if (spec.volumes.length > 0 && state.volumes.size >= limits.volumeSets)
+  if (hasState(spec) && state.volumes.size >= limits.volumeSets)
     return refuseRequest('limit_reached', `the volumes of ${limits.volumeSets} instances`);
   const namespace = namespaceOf(name);
   const taken = findTakenPort(state, spec, namespace);
@@ -211,10 +212,10 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
       'conflict',
       `instance ${instance.id} runs on every node, so it cannot move`,
     );
-  if (hasVolumes(state, instance))
+  if (isBoundToData(state, instance))
     return refuseRequest(
       'conflict',
-      `instance ${instance.id} stays on ${instance.child}, which has its volumes`,
+      `instance ${instance.id} stays on ${instance.child}, which has its ${describeStateKind(state.specOf(instance))}`,
     );
   const isAnywhere = target.cluster === null && target.node === null;
   if (isAnywhere && [placement.node, placement.cluster].includes(instance.child))

@@ -1,4 +1,5 @@
 /** What the API shows of the state and the observations. Nothing here changes anything. */
+
 import { nameOfUser } from '../access/access-index.ts';
 import { must } from '../base/assert.ts';
 import { versionOf } from '../model/features.ts';
@@ -17,8 +18,9 @@ import type { ReadingSums } from './reading-sums.ts';
 import type { InstanceRecord } from './records.ts';
 import type { ScalingStatus } from './scaling-watch.ts';
 import { parentKey } from './services.ts';
+import { isBoundToData } from './shared-folders.ts';
 import type { OrchestratorState } from './state.ts';
-import { describeVolumes, hasVolumes, WAITS_FOR_VOLUMES } from './volumes.ts';
+import { describeVolumes, WAITS_FOR_VOLUMES } from './volumes.ts';
 
 export interface ViewContext {
   readonly state: OrchestratorState;
@@ -65,7 +67,7 @@ export function stateOf(
   const silentMs = link ? nowMs - link.lastHeardMs : 0;
   if (instance.lost) {
     const silent = `has been silent for ${Math.round(silentMs / 1000)} s`;
-    const volumes = hasVolumes(state, instance) && describeVolumes(state.specOf(instance));
+    const volumes = isBoundToData(state, instance) && describeVolumes(state.specOf(instance));
     const reason = volumes
       ? `waits for ${instance.child}, which has its ${volumes}, but ${silent}`
       : `${instance.child} ${silent}`;

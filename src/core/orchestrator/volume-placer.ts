@@ -1,12 +1,19 @@
-/** Finds places for instances with volumes (S6, R9). */
-import { type Result, refused } from '../base/result.ts';
+/** Finds places for instances with volumes or host folders (S6, R9, R10). */
+
+import { ok, type Result, refused } from '../base/result.ts';
+import { hostFoldersOf } from '../model/host-folders.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import type { RefusalView } from '../model/views.ts';
-import type { Candidate } from '../placement/requirement.ts';
+import { hasState } from '../model/volume.ts';
+import { explainPermanently } from '../placement/explain.ts';
+import type { Candidate, Demand } from '../placement/requirement.ts';
 import type { PlacementRequest, PlacementResult } from './placer.ts';
+import { OWN_NODES } from './places.ts';
+import { type FolderHomes, findFolderHomes } from './shared-folders.ts';
 import type { OrchestratorState } from './state.ts';
 import {
   deletingVolume,
+  describeVolumes,
   type GivenPlace,
   ownerOf,
   refusalsOfKeepers,
@@ -19,7 +26,11 @@ interface VolumeRequest extends PlacementRequest {
   readonly exclude: ReadonlyMap<string, string>;
   /** The place beside another service. Present data counts more. */
   readonly nearPlace: string | undefined;
+  readonly demand: Demand;
 }
+
+/** The refusals that follow from where the user wants a service to run. */
+const BY_PLACEMENT: readonly string[] = ['cluster', 'node', 'labels', 'location', 'area'];
 
 export class VolumePlacer {
   readonly #state: OrchestratorState;
@@ -34,19 +45,29 @@ export class VolumePlacer {
     this.#given.clear();
   }
 
-  /** `findAmong`: finds a place among these children. Empty: among all. */
+  /** Whether `find` and `notePlace` apply to instances of this spec. */
+  handles(spec: ServiceSpec): boolean {
+    return hasState(spec) || hostFoldersOf(spec).length > 0;
+  }
+
+  /** `findAmong`: finds a place among these children. Empty: among all. Returns null if no data
+   * restricts the instance. */
   find(
     spec: ServiceSpec,
-    { exclude: refusing, nearPlace, ...request }: VolumeRequest,
-    candidates: Iterable<Candidate>,
+    { exclude: refusing, demand, nearPlace, ...request }: VolumeRequest,
+    all: Iterable<Candidate>,
     findAmong: (
       request: PlacementRequest,
       exclude: ReadonlyMap<string, string>,
       children: readonly string[],
     ) => Found,
-  ): Found {
+  ): Found | null {
+    const isStateful = hasState(spec);
     const asked = { id: request.instance, service: request.service, place: request.place };
-    const { keepers, userAt } = volumePlaces(this.#state, asked, this.#given);
+    const candidates = [...all];
+    const { keepers, userAt } = isStateful
+      ? volumePlaces(this.#state, asked, this.#given)
+      : { keepers: [], userAt: () => null };
     const owner = ownerOf(this.#state, asked);
     const exclude = new Map(refusing);
     for (const { kind, name } of candidates) {
@@ -56,11 +77,42 @@ export class VolumePlacer {
       if (volume !== null)
         exclude.set(name, `has begun to delete it; to finish: tendril delete volume ${volume}`);
     }
-    const place = keepers.length > 0 ? request.place : nearPlace;
-    const found = findAmong({ ...request, place }, exclude, keepers);
-    if (!found.ok)
-      return keepers.length > 0 ? refused(refusalsOfKeepers(keepers, found.error, spec)) : found;
-    this.#given.set(request.instance, { owner, child: found.value.child });
-    return found;
+    const homes =
+      keepers.length > 0
+        ? ok({ children: keepers, what: `its ${describeVolumes(spec)}` })
+        : this.#findHomes(spec, request, demand, candidates);
+    if (!homes.ok) return homes;
+    const { children, what } = homes.value;
+    if (!isStateful && children.length === 0) return null;
+    const place = children.length > 0 ? request.place : nearPlace;
+    const found = findAmong({ ...request, place }, exclude, children);
+    if (found.ok || children.length === 0) return found;
+    return refused(refusalsOfKeepers(children, found.error, what));
+  }
+
+  /** Records a placement, so that the following ones of this round take it into account. */
+  notePlace(spec: ServiceSpec, { instance: id, service }: PlacementRequest, child: string): void {
+    this.#given.set(id, { owner: ownerOf(this.#state, { id, service }), service, spec, child });
+  }
+
+  #findHomes(
+    spec: ServiceSpec,
+    { instance: id, place, service }: PlacementRequest,
+    demand: Demand,
+    candidates: readonly Candidate[],
+  ): Result<FolderHomes, readonly RefusalView[]> {
+    if (place !== undefined && place !== OWN_NODES) return ok({ children: [], what: '' });
+    const byName = new Map(candidates.map((candidate) => [candidate.name, candidate]));
+    const isEligible = (child: string) => {
+      const kind = this.#state.children.get(child)?.record.kind;
+      if (place === OWN_NODES && kind !== 'node') return false;
+      const candidate = byName.get(child);
+      if (candidate)
+        return !BY_PLACEMENT.includes(explainPermanently(demand, candidate)?.kind ?? '');
+      // Only the name of this child is known. In doubt, the instance waits for it.
+      return (demand.cluster ?? (kind === 'node' ? demand.node : null) ?? child) === child;
+    };
+    const given = [...this.#given].flatMap(([other, one]) => (other === id ? [] : one));
+    return findFolderHomes(this.#state, { id, service, spec, given, isEligible });
   }
 }

@@ -2,7 +2,7 @@
 import { ok, type Result } from '../base/result.ts';
 import type { RequestRefusal } from '../model/requests.ts';
 import type { VolumeView } from '../model/views.ts';
-import { volumeOwner } from '../model/volume.ts';
+import { HOST_FOLDERS, volumeNamesOf, volumeOwner } from '../model/volume.ts';
 import type { Changes } from './changes.ts';
 import { isForEachPlace } from './places.ts';
 import type { InstanceRecord, ServiceRecord, VolumeSet } from './records.ts';
@@ -34,6 +34,7 @@ export const deleteVolume: RequestHandler<'deleteVolume'> = (state, request, cha
   for (const set of sets.value) {
     set.names = set.names.filter((one) => one !== name);
     set.deleting &&= set.deleting.filter((one) => one !== name);
+    if (name === HOST_FOLDERS) set.folders = undefined;
     if (set.names.length === 0) state.volumes.remove(set);
   }
   for (const service of servicesOf(state, owner)) changes.changedServices.add(service.key);
@@ -63,7 +64,7 @@ export function whyKept(
   for (const service of servicesOf(state, owner)) {
     const users = state
       .instancesOf(service.key)
-      .filter((one) => state.specOf(one).volumes.some((volume) => volume.name === name));
+      .filter((one) => volumeNamesOf(state.specOf(one)).includes(name));
     const user = users.find((one) => one.child === child);
     if (user) return `volume ${owner}/${name} on ${child} is used by ${user.id}`;
     // A service that was applied meanwhile waits for the end of the deletion.
@@ -71,7 +72,7 @@ export function whyKept(
     const spec = service.specs.get(service.generation);
     const placed = users.filter((one) => one.leaving === null && one.child !== null).length;
     const isComplete = placed >= service.replicas && spec && !isForEachPlace(spec);
-    if (!service.deleting && !isComplete && spec?.volumes.some((volume) => volume.name === name))
+    if (!service.deleting && !isComplete && spec && volumeNamesOf(spec).includes(name))
       return `service ${service.key} needs its volume ${name}; delete the service first`;
   }
   return null;

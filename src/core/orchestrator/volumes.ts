@@ -1,16 +1,22 @@
 /**
  * Which children have the volumes of which services. A volume set has the volumes of one instance.
  * It stays at its child when the instance ends, and the next instance of the service goes there.
+ * Writable host folders count as volumes (ADR 0056).
  *
  * Holds S6 (two instances never have the same data) and R9 (an instance goes to its data).
  */
+
 import { assert, must } from '../base/assert.ts';
+import { limits } from '../base/limits.ts';
+import { hostFoldersOf, writableFoldersOf } from '../model/host-folders.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import type { RefusalView } from '../model/views.ts';
-import { volumeOwner } from '../model/volume.ts';
+import { hasState, volumeNamesOf, volumeOwner } from '../model/volume.ts';
 import { OWN_NODES } from './places.ts';
 import type { InstanceRecord, VolumeSet } from './records.ts';
 import type { OrchestratorState } from './state.ts';
+
+const FOLDERS_MAX = limits.mounts * limits.variants;
 
 export class VolumeTable {
   /** By owner. The set that an instance has left last comes last. */
@@ -64,7 +70,7 @@ export class VolumeTable {
 }
 
 export function hasVolumes(state: OrchestratorState, instance: InstanceRecord): boolean {
-  return state.specOf(instance).volumes.length > 0;
+  return hasState(state.specOf(instance));
 }
 
 export function ownerOf(
@@ -91,7 +97,7 @@ export function claimVolumes(
   instance: InstanceRecord,
   atMs: number,
 ): void {
-  const names = state.specOf(instance).volumes.map(({ name }) => name);
+  const names = volumeNamesOf(state.specOf(instance));
   const { child } = instance;
   if (names.length === 0 || child === null) return;
   const owner = ownerOf(state, instance);
@@ -100,6 +106,16 @@ export function claimVolumes(
   const present = instancesOfOwner(state, instance).filter((one) => one.child === child);
   if (present.length > sets.length)
     state.volumes.put({ owner, child, names, createdAtMs: atMs, isUsed: false });
+  claimFolders(state, instance);
+}
+
+/** Earlier folders stay in the set, because a rollback needs them. The oldest are dropped. */
+function claimFolders(state: OrchestratorState, instance: InstanceRecord): void {
+  const folders = writableFoldersOf(state.specOf(instance));
+  if (folders.length === 0) return;
+  for (const set of state.volumes.of(ownerOf(state, instance)))
+    if (set.child === instance.child)
+      set.folders = [...new Set([...folders, ...(set.folders ?? [])])].slice(0, FOLDERS_MAX);
 }
 
 /** Notes that an instance leaves its volumes. `isRefused`: its child has refused it. */
@@ -134,11 +150,11 @@ export function unusedVolumes(
 export function deletingVolume(
   state: OrchestratorState,
   owner: string,
-  { volumes }: ServiceSpec,
+  spec: ServiceSpec,
   child: string,
 ): string | null {
-  const volume = volumes.find(({ name }) => state.volumes.isDeleting(owner, name, child));
-  return volume ? `${owner}/${volume.name}` : null;
+  const volume = volumeNamesOf(spec).find((name) => state.volumes.isDeleting(owner, name, child));
+  return volume ? `${owner}/${volume}` : null;
 }
 
 export interface VolumePlaces {
@@ -150,6 +166,8 @@ export interface VolumePlaces {
 
 /** A placement in this round, which is not in the state yet. */
 export interface GivenPlace {
+  readonly service: string;
+  readonly spec: ServiceSpec;
   readonly owner: string;
   readonly child: string;
 }
@@ -222,23 +240,28 @@ function waitingSets(
   });
 }
 
-/** Such as `volume data`, for a person to read. */
-export function describeVolumes({ volumes }: ServiceSpec): string {
-  return `volume${volumes.length === 1 ? '' : 's'} ${volumes.map(({ name }) => name).join(' and ')}`;
+/** Such as `volume data` or `folder /srv/shop`, for a person to read. */
+export function describeVolumes(spec: ServiceSpec): string {
+  const list = (noun: string, names: readonly string[]) =>
+    `${noun}${names.length === 1 ? '' : 's'} ${names.join(' and ')}`;
+  const names = spec.volumes.map(({ name }) => name);
+  if (names.length > 0) return list('volume', names);
+  const [folder] = hostFoldersOf(spec).toSorted((a, b) => +b.isWritable - +a.isWritable);
+  return folder ? `folder ${folder.path}` : 'volumes';
 }
 
 /** The kind of a refusal by a child that an instance has to wait for (R9). */
 export const WAITS_FOR_VOLUMES = 'volumes';
 
-/** What a user reads of the children that have the volumes. `refusals`: why they refuse. */
+/** Why the children with the data refuse an instance. `what`: such as `its volume data`. */
 export function refusalsOfKeepers(
   keepers: readonly string[],
   refusals: readonly RefusalView[],
-  spec: ServiceSpec,
+  what: string,
 ): readonly RefusalView[] {
   return keepers.map((child) => {
     const reason = refusals.find((one) => one.child === child)?.detail ?? 'is not connected';
-    const detail = `has its ${describeVolumes(spec)}, but ${reason}`;
+    const detail = `has ${what}, but ${reason}`;
     return { child, kind: WAITS_FOR_VOLUMES, detail };
   });
 }

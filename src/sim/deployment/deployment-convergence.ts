@@ -2,9 +2,11 @@
  * Why a deployment has not reached its desired state: which service and which instance, with what
  * its orchestrator has recorded, what the child has reported, and what runs on the machines.
  */
+
 import { must } from '../../core/base/assert.ts';
 import { fits, requirementOf, subtract } from '../../core/capacity/vectors.ts';
 import type { ServiceSpec } from '../../core/model/service.ts';
+import { hasState } from '../../core/model/volume.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { isForEachPlace, OWN_NODES } from '../../core/orchestrator/places.ts';
 import type { ChildState, InstanceRecord, ServiceRecord } from '../../core/orchestrator/records.ts';
@@ -229,8 +231,7 @@ function possibleNodes(
 function hasSameVolumes({ host }: NodeMachine, service: ServiceRecord, spec: ServiceSpec): boolean {
   const assignments = [...host.instances.values()].map(({ assignment }) => assignment);
   return assignments.some(
-    (one) =>
-      spec.volumes.length > 0 && one.spec.volumes.length > 0 && one.service === service.service,
+    (one) => hasState(spec) && hasState(one.spec) && one.service === service.service,
   );
 }
 

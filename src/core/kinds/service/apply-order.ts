@@ -2,11 +2,12 @@
  * The order in which the services of one request are applied: before each of them comes what uses
  * it with `near`. So the first ones wait, and all start together with the last one (U5).
  */
+import { type SpecWithMounts, sharesFolder } from '../../model/host-folders.ts';
 import type { Nearness } from '../../model/nearness.ts';
 
 interface NamedService {
   readonly metadata: { readonly name: string };
-  readonly spec: {
+  readonly spec: SpecWithMounts & {
     readonly sharedWith?: readonly string[] | undefined;
     readonly uses: readonly { readonly service: string; readonly near?: Nearness | undefined }[];
   };
@@ -26,9 +27,25 @@ export function inApplyOrder<T extends NamedService>(services: readonly T[]): T[
     }
     reversed.push(service);
   };
-  for (const service of services.toReversed()) visit(service);
+  for (const service of groupByFolders(services).toReversed()) visit(service);
   const ordered = reversed.toReversed();
   // Another namespace can name a service only once it is shared.
   const isShared = ({ spec }: T) => spec.sharedWith !== undefined;
   return [...ordered.filter(isShared), ...ordered.filter((service) => !isShared(service))];
+}
+
+/**
+ * Puts each service right after one with which it shares a host folder. The first services are
+ * placed before the last ones are known, so two writers would otherwise go to different nodes
+ * before the service that reads from both arrives (R10).
+ */
+function groupByFolders<T extends NamedService>(services: readonly T[]): T[] {
+  const ordered = new Set<T>();
+  const add = (service: T) => {
+    if (ordered.has(service)) return;
+    ordered.add(service);
+    for (const other of services) if (sharesFolder(service.spec, other.spec)) add(other);
+  };
+  for (const service of services) add(service);
+  return [...ordered];
 }

@@ -55,6 +55,9 @@ export class TestOrchestrator {
   #ticket = 0;
   readonly #sequences = new Map<string, number>();
 
+  /** Of the nodes that join from now on. */
+  runtimes = ['process'];
+
   constructor(changes: Partial<OrchestratorInit> = {}) {
     this.core = new Orchestrator({ ...INIT, ...changes });
     this.step({ type: 'leadershipChanged', leadership: ALONE });
@@ -131,7 +134,7 @@ export class TestOrchestrator {
   /** A node with one core and 1 GiB joins and says hello. */
   node(name: string, labels: Record<string, string> = {}, position?: Position): void {
     this.#join(name, 't');
-    this.#greet(name, 'node', summary(name, labels, ['process'], position), []);
+    this.#greet(name, 'node', summary(name, labels, this.runtimes, position), []);
   }
 
   /** The same, but it joins the pool. */
@@ -180,7 +183,7 @@ export class TestOrchestrator {
     this.#greet(
       name,
       'cluster',
-      mergeSummaries(nodes.map((node) => summary(node, {}, ['process'], position))),
+      mergeSummaries(nodes.map((node) => summary(node, {}, this.runtimes, position))),
       [],
     );
   }
@@ -189,7 +192,7 @@ export class TestOrchestrator {
     name: string,
     instances: readonly InstanceReport[] = [],
     labels: Record<string, string> = {},
-    runtimes = ['process'],
+    runtimes = this.runtimes,
   ): void {
     this.#greet(name, 'node', summary(name, labels, runtimes), instances);
   }

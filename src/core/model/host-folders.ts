@@ -1,0 +1,86 @@
+/** Which mounts of a container hold data, and which services share that data (ADR 0056). */
+
+/** A path on the node that may hold data. */
+export interface HostFolder {
+  /** Absolute, without empty segments or a trailing slash. */
+  readonly path: string;
+  readonly isWritable: boolean;
+}
+
+interface Mount {
+  readonly source: string;
+  readonly readOnly?: boolean | undefined;
+}
+
+export interface SpecWithMounts {
+  readonly runtime?: string | undefined;
+  readonly mounts?: readonly Mount[];
+  readonly variants?: readonly Readonly<Record<string, unknown>>[];
+}
+
+/** The kernel or the distribution provides everything below these paths on every node. */
+const SYSTEM_TREES = [
+  ...['/dev', '/proc', '/sys', '/run', '/var/run', '/var/lock', '/tmp/.X11-unix'],
+  ...['/bin', '/sbin', '/boot', '/lib', '/lib64', '/usr/bin', '/usr/sbin', '/usr/lib', '/usr/src'],
+  ...['/usr/share/zoneinfo', '/usr/share/ca-certificates', '/etc/ssl/certs', '/etc/pki'],
+  ...['/var/log/journal', '/var/lib/docker/containers', '/var/lib/dbus'],
+];
+
+/** Desktop distributions mount removable disks here. */
+const REMOVABLE_DISKS = '/run/media';
+
+/** System paths whose subfolders can hold data, as `/etc/pihole` and `/var/log/shop` do. */
+const SYSTEM_PATHS = new Set([
+  ...['/', '/etc', '/usr', '/var/log', '/var/lib/docker', '/var/lib/docker/volumes'],
+  ...['/etc/localtime', '/etc/timezone', '/etc/TZ', '/etc/machine-id', '/etc/os-release'],
+  ...['/etc/hostname', '/etc/hosts', '/etc/resolv.conf', '/etc/passwd', '/etc/group'],
+]);
+
+function isSystemPath(path: string): boolean {
+  if (SYSTEM_PATHS.has(path) || path.endsWith('.sock') || path.endsWith('.socket')) return true;
+  return !isWithin(path, REMOVABLE_DISKS) && SYSTEM_TREES.some((tree) => isWithin(path, tree));
+}
+
+function isWithin(path: string, folder: string): boolean {
+  return path === folder || path.startsWith(`${folder}/`);
+}
+
+/** Whether the paths are equal, or one contains the other. */
+export function overlaps(one: string, other: string): boolean {
+  return isWithin(one, other) || isWithin(other, one);
+}
+
+const NONE: readonly HostFolder[] = [];
+const known = new WeakMap<SpecWithMounts, readonly HostFolder[]>();
+
+/** The mounts of a spec and of all its variants, without sockets, devices and system paths. */
+export function hostFoldersOf(spec: SpecWithMounts): readonly HostFolder[] {
+  if (!spec.mounts?.length && !spec.variants) return NONE;
+  const cached = known.get(spec);
+  if (cached) return cached;
+  // `checkVariants` has validated the mounts of each variant, but has not added their defaults.
+  const mounts =
+    spec.mounts ?? spec.variants?.flatMap(({ mounts = [] }) => mounts as readonly Mount[]) ?? [];
+  const folders = mounts
+    .map(({ readOnly, source }) => ({ path: normalise(source), isWritable: !readOnly }))
+    .filter(({ path }) => !isSystemPath(path));
+  known.set(spec, folders);
+  return folders;
+}
+
+/** The paths of the host folders that a spec can write to. */
+export function writableFoldersOf(spec: SpecWithMounts): string[] {
+  return hostFoldersOf(spec).flatMap(({ isWritable, path }) => (isWritable ? path : []));
+}
+
+/** Whether one of the specs can write to a folder that the other one mounts. */
+export function sharesFolder(one: SpecWithMounts, other: SpecWithMounts): boolean {
+  return hostFoldersOf(one).some((a) =>
+    hostFoldersOf(other).some((b) => (a.isWritable || b.isWritable) && overlaps(a.path, b.path)),
+  );
+}
+
+function normalise(path: string): string {
+  const segments = path.split('/').filter((segment) => segment !== '' && segment !== '.');
+  return `/${segments.join('/')}`;
+}
