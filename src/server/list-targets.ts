@@ -40,6 +40,8 @@ export function headersOfUse(
 }
 
 /** Whether the error is the final answer about a service. After any other, a retry may succeed. */
-export function isRefusal(error: unknown): error is CodedError {
+export function isRefusal(
+  error: unknown,
+): error is CodedError & { code: (typeof FINAL_REFUSALS)[number] } {
   return error instanceof CodedError && FINAL_REFUSALS.some((code) => code === error.code);
 }
