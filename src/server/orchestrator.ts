@@ -20,6 +20,7 @@ import { ParentConnection } from './parent-connection.ts';
 import { orchestratorName, type Profile } from './profile.ts';
 import { PublishedServices } from './published-services.ts';
 import { quietLogger } from './quiet-logger.ts';
+import { recoverIfCopied } from './recover.ts';
 import { RejectionLog } from './rejection-log.ts';
 import { Relay } from './relay.ts';
 import { ReplicaIdentity } from './replica-identity.ts';
@@ -47,6 +48,7 @@ export async function startOrchestrator(
   const common = { clock, store, logger: quietLogger(logger, clock), identity };
   const positions = await createUserPositions(common, profile);
   const policyModule = await createPolicyModule(common, profile);
+  await recoverIfCopied(settings.directory, profile, init.startedAtMs);
   const replica = await createReplica({ ...common, policyModule, positions }, init);
   const { driver, group, localDownlink } = replica;
   const shared = {

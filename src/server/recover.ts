@@ -5,9 +5,12 @@
  *
  * All entries on this disk count as committed. Some may have had no quorum, but this replica cannot
  * tell which.
+ *
+ * A single replica that starts from a backup has lost entries too, and gets the same record.
  */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
+import { onceForEachCopy } from '../adapters/file-store/copy-detection.ts';
 import { openDataDirectory } from '../adapters/file-store/data-directory.ts';
 import { FileStore } from '../adapters/file-store/store.ts';
 import { LevelRaftStorage } from '../adapters/level/raft-storage.ts';
@@ -59,8 +62,8 @@ export async function recover(
     try {
       const restored = await storage.load();
       const membership = membershipIn(restored, profile);
-      const lastIndex = restored.entries.at(-1)?.index ?? restored.snapshot?.index ?? 0;
-      const isAlone = membership.length === 1 && membership[0]?.id === profile.uid;
+      const lastIndex = lastIndexIn(restored);
+      const isAlone = isOnlyMember(membership, profile);
       const plan = {
         name: profile.name,
         group: membership.map(({ name }) => name),
@@ -82,6 +85,38 @@ export async function recover(
   } finally {
     await dataDirectory.release();
   }
+}
+
+/**
+ * Call it before the log is opened, with the data directory locked. If the directory is a copy and
+ * this replica is the only one, the log gets a record of the restore (ADR 0058).
+ */
+export async function recoverIfCopied(
+  directory: string,
+  profile: Profile,
+  nowMs: number,
+): Promise<void> {
+  if (profile.log) return; // the log is in etcd
+  await onceForEachCopy(join(directory, 'documents'), async () => {
+    const storage = new LevelRaftStorage(join(directory, 'log'));
+    try {
+      const restored = await storage.load();
+      const membership = membershipIn(restored, profile);
+      const lastIndex = lastIndexIn(restored);
+      if (lastIndex > 0 && isOnlyMember(membership, profile))
+        await removeOthers(storage, restored, { profile, membership, lastIndex, nowMs });
+    } finally {
+      await storage.close();
+    }
+  });
+}
+
+function lastIndexIn({ entries, snapshot }: RestoredReplica): number {
+  return entries.at(-1)?.index ?? snapshot?.index ?? 0;
+}
+
+function isOnlyMember(membership: Membership, { uid }: Profile): boolean {
+  return membership.length === 1 && membership[0]?.id === uid;
 }
 
 function membershipIn({ snapshot, entries }: RestoredReplica, profile: Profile): Membership {

@@ -59,6 +59,10 @@ export class ObjectTable {
     this.#objects.set(key, sharedWith?.length ? { ...object, sharedWith } : object);
   }
 
+  skipVersions(count: number): void {
+    this.#lastVersion += count;
+  }
+
   delete(key: string): void {
     this.#count(key, 0);
     this.#objects.delete(key);

@@ -134,6 +134,11 @@ export const limits = {
   instanceFiles: 256,
   /** Ports of one service. Protects the size of reports. */
   ports: 32,
+  /**
+   * Changes of a child's desired state that its parent can recognise in a hello. A child that has
+   * missed more gets its whole desired state. Protects the memory and the snapshots of the parent.
+   */
+  versionStamps: 32,
   /** Volumes of one service. Protects the log and the messages to nodes. */
   volumes: 32,
   /**

@@ -129,8 +129,8 @@ const table = {
   },
   not_a_member: {
     status: 403,
-    message: 'This node is no longer a member of the orchestrator',
-    hint: 'It was removed. To join again, give it a new token: tendril up --join URL --token-file FILE.',
+    message: 'This node is not a member of the orchestrator',
+    hint: 'It was removed, or it joined after the backup from which the orchestrator was restored. To join again, give it a new token: tendril up --join URL --token-file FILE.',
   },
   certificate_refused: {
     status: 401,

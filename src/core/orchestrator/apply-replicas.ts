@@ -18,7 +18,8 @@ import { type RequestHandler, refuseRequest } from './request-handler.ts';
 import type { OrchestratorState } from './state.ts';
 
 /**
- * The lost part of the log may have used up to this many instance numbers. They are skipped (S4).
+ * The lost part of the log may have used this many instance numbers, run numbers and object
+ * versions. They are skipped (S4, Z5).
  */
 const NUMBERS_LEFT_OUT = 100_000;
 
@@ -133,19 +134,27 @@ export function removeReplica(
 export function applyRecovery(
   state: OrchestratorState,
   { id, name, former, epoch }: Recovery,
+  atMs: number,
   changes: Changes,
 ): void {
   // The others may have used the next versions and numbers for something else.
   state.epoch = epoch;
-  state.nextNumber += NUMBERS_LEFT_OUT;
+  // The gap grows with time, so a backup that is restored twice continues with other numbers.
+  const skipped = NUMBERS_LEFT_OUT + Math.max(0, Math.floor((atMs - state.createdAtMs) / 1000));
+  state.nextNumber += skipped;
+  state.tasks.skipRunNumbers(skipped);
+  state.objects.skipVersions(skipped);
   for (const replica of [...state.replicas.values()])
     if (replica.id !== id) state.replicas.delete(replica.id);
   changes.groupChanged = true;
   const own = state.replicas.get(id);
   if (own) state.replicas.set(id, { ...own, role: 'voter' });
   const others = former.filter((other) => other !== name);
-  const without = others.length === 0 ? '' : `, without ${others.join(', ')}`;
-  changes.event('orchestrator', `recovered by hand: ${name} goes on alone${without}`, 'warning');
+  const message =
+    others.length === 0
+      ? `${name} started from a copy of its data directory: changes since the copy are undone`
+      : `recovered by hand: ${name} goes on alone, without ${others.join(', ')}`;
+  changes.event('orchestrator', message, 'warning');
 }
 
 export function replicaNamed(state: OrchestratorState, name: string): ReplicaRecord | undefined {

@@ -35,6 +35,7 @@ import {
 } from './services.ts';
 import type { OrchestratorState } from './state.ts';
 import { startFollowers, startScheduled } from './task-requests.ts';
+import { stampVersions } from './version-stamps.ts';
 
 export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand): AppliedChanges {
   // Decisions about versions are made only for services that have them.
@@ -43,6 +44,10 @@ export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand
   const actor = command.type === 'request' ? command.actor : undefined;
   const changes = new Changes({ hasVersions, actor });
   applyCommand(state, command, atMs, changes);
+  for (const child of changes.reassignedChildren) {
+    const member = state.children.get(child);
+    if (member) stampVersions(member, atMs);
+  }
   return changes;
 }
 
@@ -64,7 +69,7 @@ function applyCommand(
       if (state.replicas.size === 0) foundGroup(state, command.replica, atMs);
       return;
     case 'recovered':
-      applyRecovery(state, command, changes);
+      applyRecovery(state, command, atMs, changes);
       return;
     case 'request':
       changes.answer = answerOnce(state, command.idempotencyKey, () => {
@@ -178,6 +183,8 @@ function changeParentSpec(
   const spec = specOfAssignment(assignment.spec);
   const present = must(service.specs.get(service.generation), 'present spec');
   const isRestart = restart !== undefined && restart !== service.parentRestart;
+  // A restored parent has forgotten its restarts, and will use their numbers again.
+  if (restart === undefined) service.parentRestart = undefined;
   // A self-organising service keeps the number of its copies.
   service.replicas = spec.selfOrganising
     ? clampReplicas(spec.selfOrganising, service.replicas)

@@ -109,7 +109,7 @@ function replica(leading: LeadershipMode) {
         session: 's',
         kind: 'node',
         software: 'test',
-        epoch: 'e',
+        epoch: version > 0 ? `e/${(1_000).toString(36)}` : 'e', // see version-stamps.ts
       } as const;
       const instances = more ? [reportOf('web-2', 'RUNNING')] : [];
       return core.step(1_000, {

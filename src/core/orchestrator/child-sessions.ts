@@ -31,6 +31,7 @@ import { endSession, type ObservedChild } from './observed-child.ts';
 import { findOutage, OUTAGE_GRACE_MS, OUTAGE_NODES_MIN } from './outages.ts';
 import type { ChildState } from './records.ts';
 import type { TaskSessions } from './task-sessions.ts';
+import { isAhead, isKnownVersion } from './version-stamps.ts';
 
 export class ChildSessions {
   readonly #context: OrchestratorContext;
@@ -89,20 +90,20 @@ export class ChildSessions {
 
   /** I6. A single replica has no newer peer, so its state counts even if it is an old copy. */
   #accepts(member: ChildState, hello: Hello): boolean {
-    const { epoch, replicas } = this.#context.state;
-    const isBehind = hello.epoch === epoch && hello.version > member.version && replicas.size > 1;
+    const { state } = this.#context;
+    const isBehind = isAhead(state, member, hello) && state.replicas.size > 1;
     return hello.kind === member.record.kind && !isBehind;
   }
 
   #helloReceived(member: ChildState, link: ObservedChild, hello: Hello): void {
     const { feed, nowMs, observations, state } = this.#context;
     const { name, kind } = member.record;
-    const isSameEpoch = hello.epoch === state.epoch;
+    const isKnown = isKnownVersion(state, member, hello);
     noticeFullDisk(this.#context, member, link.summary, hello.summary);
     for (const report of hello.instances)
-      if (isSameEpoch && state.instances.get(report.id)?.child === name)
+      if (isKnown && state.instances.get(report.id)?.child === name)
         noteFailure(this.#context, name, report, link.instances.get(report.id), true);
-    observations.helloReceived(link, hello, isSameEpoch, nowMs);
+    observations.helloReceived(link, hello, isKnown, nowMs);
     this.#context.published.closedAt(name, hello.published ?? []);
     this.#context.published.addresses.noteReport(name, hello.publishedAt ?? []);
     this.#access.helloReceived(name, link, hello.access);

@@ -120,7 +120,7 @@ export type Command =
         'id' | 'name' | 'url' | 'publicKeyFingerprint' | 'software'
       >;
     }
-  /** One replica continues alone without its lost majority (`tendril recover`). */
+  /** One replica continues alone without its lost majority, or from a backup (server/recover.ts). */
   | {
       readonly type: 'recovered';
       readonly epoch: string;

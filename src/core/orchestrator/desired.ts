@@ -15,6 +15,7 @@ import { isForEachPlace } from './places.ts';
 import { assignedVersion, type ChildState, type InstanceRecord } from './records.ts';
 import { specOfAssignment } from './services.ts';
 import type { OrchestratorState } from './state.ts';
+import { stampedEpoch } from './version-stamps.ts';
 
 /**
  * The assignment for the child. If the user chose a node inside a child cluster, the assignment
@@ -117,7 +118,7 @@ export function desiredSince(
   }: Omit<DesiredMessage, 'type' | 'session' | 'epoch' | 'heartbeatMs'>): DesiredMessage => ({
     type: 'desired',
     session,
-    epoch: state.epoch,
+    epoch: stampedEpoch(state, member, to),
     heartbeatMs: context.heartbeatMs,
     from,
     to,

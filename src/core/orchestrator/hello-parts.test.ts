@@ -60,18 +60,20 @@ test('a large hello comes in parts, and counts when it is complete (C5, C6)', ()
   const child = new UplinkSession('cluster', 'test');
   const last = reportOf('web-1', 'STARTING');
 
-  const first = greet(root, child, statusOf([...invented(1_400), last], version), () =>
+  const epoch = must(root.epochs.get('garching'), 'an epoch');
+  const status = { ...statusOf([...invented(1_400), last], version), epoch };
+  const first = greet(root, child, status, () =>
     expect(root.states()).toEqual({ 'web-1': 'RUNNING' }),
   );
   expect(root.states()).toEqual({ 'web-1': 'STARTING' });
   expect(Math.max(...first.map(sizeOf))).toBeLessThan(limits.uplinkMessageBytes);
   expect(sizeOf(must(first[0], 'a hello'))).toBeGreaterThan(0.95 * limits.uplinkMessageBytes);
 
-  const second = greet(root, child, statusOf([...invented(200), last], version));
+  const second = greet(root, child, { ...statusOf([...invented(200), last], version), epoch });
   expect(second.map(({ more }) => more)).toEqual([true, true, true, true, undefined]);
   expect(Math.max(...second.map(sizeOf))).toBeLessThan(limits.reportPartBytes + 1_024);
 
-  const next = child.report(statusOf([reportOf('web-1', 'RUNNING')], version), 0);
+  const next = child.report({ ...statusOf([reportOf('web-1', 'RUNNING')], version), epoch }, 0);
   root.step({ type: 'childMessageReceived', child: 'garching', message: must(next, 'a report') });
   expect(root.states()).toEqual({ 'web-1': 'RUNNING' });
 });

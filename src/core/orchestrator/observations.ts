@@ -99,12 +99,13 @@ export class Observations {
       this.#unproven.set(id, { generation, sinceMs: sinceMs + ms });
   }
 
-  helloReceived(link: ObservedChild, hello: Hello, sameEpoch: boolean, nowMs: number): void {
+  /** `isKnown`: whether this log has issued the version of the hello. */
+  helloReceived(link: ObservedChild, hello: Hello, isKnown: boolean, nowMs: number): void {
     link.via = null;
     link.isMissed = false;
     link.session = hello.session;
     link.sequence = 0;
-    link.version = sameEpoch ? hello.version : 0;
+    link.version = isKnown ? hello.version : 0;
     link.sentVersion = link.version;
     link.sentLabels = null;
     link.sentImageRetentionMs = undefined;

@@ -233,6 +233,8 @@ export interface ChildState {
     readonly isUnused?: true | undefined;
   }[];
   forgottenVersion: number;
+  /** The last version that each recent log entry created, oldest first (version-stamps.ts). */
+  stamps?: readonly { readonly version: number; readonly atMs: number }[] | undefined;
 }
 
 /** The volumes of one instance. They stay at their child when the instance ends. */

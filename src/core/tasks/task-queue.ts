@@ -115,6 +115,10 @@ export class TaskQueue {
     );
   }
 
+  skipRunNumbers(count: number): void {
+    this.#nextRun += count;
+  }
+
   /** For a run that no client has requested. */
   newRunId(task: string): string {
     let number = this.#nextRun;

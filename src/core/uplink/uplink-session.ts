@@ -16,6 +16,8 @@
  *      Otherwise the parent would take outdated reports for reports about that version (O2).
  *  C6. An older parent takes the first part of a hello for all of it. So that part is as large as
  *      possible, until the parent has said that it takes parts.
+ *  C7. Once a whole desired state arrives, the child reports version 0 until that state is in
+ *      effect. Its old version may come from a log that the parent has lost.
  */
 
 import { limits } from '../base/limits.ts';
@@ -116,6 +118,8 @@ export class UplinkSession {
   #partialState: SentAssignment[] | null = null;
   /** The version to which the next message must apply (C3). */
   #desiredVersion = 0;
+  /** The epochs received since a whole desired state that is not in effect yet (C7). */
+  #awaitedEpochs: Set<string> | null = null;
   /** The interval of the heartbeats, which the parent sets. */
   #heartbeatMs = 1_000;
   /** Whether the next report has to confirm a new interval. */
@@ -139,7 +143,7 @@ export class UplinkSession {
     this.#isAnswered = false;
     this.#hasNewInterval = false;
     this.#sequence = 0;
-    this.#partialState = null;
+    this.#partialState = this.#awaitedEpochs = null;
     this.#desiredVersion = status.version;
     this.#sentUse = this.#sentReadings = undefined;
     this.#lastHeartbeatMs = nowMs;
@@ -191,13 +195,16 @@ export class UplinkSession {
       return { kind: 'nothing' };
     if (!this.#isAnswered) this.#helloAnswered(message);
     const { epoch, from, to, set, unset, withdrawn, unused, more } = message;
-    if (from === 0) this.#partialState = [];
-    else if (from !== this.#desiredVersion)
+    if (from === 0) {
+      this.#partialState = [];
+      this.#awaitedEpochs ??= new Set();
+    } else if (from !== this.#desiredVersion)
       return {
         kind: 'broken',
         reason: `desired state skips from version ${this.#desiredVersion} to ${from}`,
       };
     this.#desiredVersion = to;
+    this.#awaitedEpochs?.add(epoch);
     if (this.#partialState) {
       this.#partialState.push(...set);
       if (more) return { kind: 'nothing' };
@@ -253,6 +260,9 @@ export class UplinkSession {
   report(status: ChildStatus, nowMs: number): Report | null {
     if (this.#session === null) return null;
     if (!this.#isAnswered) return this.#isNextPartDue ? this.#nextPartOfHello(this.#session) : null;
+    if (this.#awaitedEpochs?.has(status.epoch)) this.#awaitedEpochs = null;
+    if (this.#awaitedEpochs) this.#sentVersion = 0;
+    const version = this.#awaitedEpochs ? 0 : status.version;
     const { changed, gone, isAll } = this.#takeChanges(status);
     const formation = status.formation === this.#sentFormation ? undefined : status.formation;
     const tasks = this.#newResults(status.tasks);
@@ -261,7 +271,7 @@ export class UplinkSession {
       changed.length > 0 ||
       gone.length > 0 ||
       formation !== undefined ||
-      status.version !== this.#sentVersion;
+      version !== this.#sentVersion;
     // A change of the load alone waits for the next heartbeat.
     const hasNewCapacity =
       this.#sentSummary !== null && !isSameExceptLoad(this.#sentSummary, status.summary);
@@ -276,7 +286,7 @@ export class UplinkSession {
     const hasNewPublishedAt = status.publishedAt !== this.#sentPublishedAt;
     this.#sequence += 1;
     this.#noteSent(status);
-    if (isAll) this.#sentVersion = status.version; // C5
+    if (isAll) this.#sentVersion = version; // C5
     const report: Report = {
       type: 'report',
       session: this.#session,

@@ -38,6 +38,7 @@ export class TestOrchestrator {
   contents: Hello['contents'];
   readonly told = new Map<string, Map<string, SentAssignment>>();
   readonly versions = new Map<string, number>();
+  readonly epochs = new Map<string, string>();
   readonly answers: RequestAnswer[] = [];
   readonly saidToParent: UpMessage[] = [];
   readonly saidToChildren: DesiredMessage[] = [];
@@ -118,6 +119,7 @@ export class TestOrchestrator {
     for (const id of message.unset) has.delete(id);
     this.told.set(child, has);
     this.versions.set(child, message.to);
+    if (message.from !== message.to) this.epochs.set(child, message.epoch);
   }
 
   request(
@@ -211,7 +213,7 @@ export class TestOrchestrator {
       session: `${name}-${this.nowMs}`,
       kind,
       software: this.software,
-      epoch: 'e1',
+      epoch: this.epochs.get(name) ?? 'e1',
       version,
       ...(this.contents ? { contents: this.contents } : {}),
       ...(this.gossips ? { gossipAddress: `${name}:7443` } : {}),

@@ -1,0 +1,37 @@
+/**
+ * Notices that a directory is a copy, for example a restored backup. The kernel sets the change
+ * time of a file, and no tool that copies files can preserve it. So one file is never changed, and
+ * a second one records its change time. A snapshot of the whole disk is not noticed.
+ */
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { readWhole, replaceFile } from './files.ts';
+
+const MARKER = 'copy-marker';
+const RECORD = 'copy-marker-time';
+const RECORD_BYTES = 64;
+
+/**
+ * Calls `onCopy` if the directory was copied since the last call. After a crash or a rejection, the
+ * next call repeats it. Rejects with a CodedError.
+ */
+export async function onceForEachCopy(
+  directory: string,
+  onCopy: () => Promise<void>,
+): Promise<void> {
+  const recorded = await readWhole(join(directory, RECORD), RECORD_BYTES);
+  if (recorded !== null) {
+    if (Buffer.from(recorded).toString() === (await changeTimeOfMarker(directory))) return;
+    await onCopy();
+  }
+  await replaceFile(directory, MARKER, new Uint8Array());
+  await replaceFile(directory, RECORD, Buffer.from(await changeTimeOfMarker(directory)));
+}
+
+/** Empty if the marker is missing. */
+function changeTimeOfMarker(directory: string): Promise<string> {
+  return stat(join(directory, MARKER), { bigint: true }).then(
+    ({ ctimeNs }) => String(ctimeNs),
+    () => '',
+  );
+}

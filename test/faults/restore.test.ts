@@ -1,0 +1,85 @@
+/** Backs up and restores a root with the commands in docs/operations.md (ADR 0058). */
+import { execFileSync } from 'node:child_process';
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { must } from '../../src/core/base/assert.ts';
+import { type Deployment, startDeployment } from '../rig/deployment.ts';
+
+const GUIDE = readFileSync(new URL('../../docs/operations.md', import.meta.url), 'utf8');
+
+/** Runs the first shell block after the heading. The rig takes the place of systemd. */
+async function followGuide({ directory, root }: Deployment, heading: string): Promise<void> {
+  const section = GUIDE.slice(GUIDE.indexOf(`${heading}\n`));
+  const lines = must(section.split('```')[1], 'a shell block').trim().split('\n').slice(1);
+  expect([lines.shift(), lines.pop()]).toEqual([
+    'systemctl stop tendril',
+    'systemctl start tendril',
+  ]);
+  if (root.isRunning) await root.stop();
+  const script = lines
+    .join('\n')
+    .replaceAll('/var/lib/tendril', root.directory)
+    .replaceAll('/var/backups', directory);
+  execFileSync('sh', ['-ec', script]);
+  await root.start();
+}
+
+test('after the documented restore, all children run the services of the backup', async () => {
+  const deployment = await startDeployment({ nodes: 1, wires: true });
+  try {
+    const ulm = await deployment.addOrchestrator('ulm', 'root', true);
+    const children = [ulm, deployment.node('root-1')];
+    const apply = (name: string) => deployment.apply('root', name, { replicas: 'per-node' });
+    const runsOnly = (...names: string[]) =>
+      deployment.until(
+        `both children run ${names.join(' and ')}, and nothing else`,
+        () =>
+          children.every((child) => {
+            const services = child.instances().map(({ instance }) => instance.split('-')[0]);
+            return [...new Set(services)].toSorted().join() === names.join();
+          }),
+        30_000,
+      );
+    await apply('a');
+    await apply('b');
+    await runsOnly('a', 'b');
+    await followGuide(deployment, '## Backup');
+    const restoreEvents = async () =>
+      (await deployment.api('root').events()).filter(({ message }) => /a copy/.test(message));
+    expect(await restoreEvents()).toEqual([]);
+    await apply('c');
+    await runsOnly('a', 'b', 'c');
+    const late = await deployment.addNode('late', 'root');
+    const kept = ulm.instances().filter(({ instance }) => instance.startsWith('a-'));
+
+    // The root loses its disk, and the site is offline during the restore.
+    deployment.wire('ulm').refuse();
+    await deployment.root.kill();
+    rmSync(deployment.root.directory, { recursive: true });
+    await followGuide(deployment, '### Restore');
+    await deployment.api('root').deleteService('b');
+    deployment.wire('ulm').heal();
+    await runsOnly('a');
+    expect(ulm.instances()).toEqual(kept);
+    expect(await restoreEvents()).toMatchObject([{ level: 'warning' }]);
+
+    await apply('c');
+    for (const { id } of await deployment.running('root', 'c', 2))
+      expect(Number(id.slice('c-'.length))).toBeGreaterThan(100_000);
+
+    await deployment.until(
+      'the node that joined after the backup is refused',
+      () => JSON.stringify(late.log).includes('joined after the backup'),
+      30_000,
+    );
+    await late.stop();
+    const { parent } = JSON.parse(
+      readFileSync(join(late.directory, 'documents/node.json'), 'utf8'),
+    ) as { parent: { url: string } };
+    await late.start(['--join', parent.url, '--token', await deployment.token('root', 'worker')]);
+    await deployment.running('root', 'c', 3);
+  } finally {
+    await deployment.close();
+  }
+});
