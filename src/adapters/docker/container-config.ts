@@ -9,7 +9,10 @@ import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits.ts';
 import { serviceVariables } from '../../core/base/namespaces.ts';
 import { type ImagePullPolicy, isImageArchive } from '../../core/model/container.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { IMAGE_NAME_HINT, isImageName } from '../../core/model/image-name.ts';
 import { type Endpoint, endpointOf, endpointSchema } from '../../core/model/messages.ts';
+import { requirePath } from '../../core/model/paths.ts';
 import { type ImageLogin, isForProgram } from '../../core/model/secrets.ts';
 import type { PortSpec, ServiceSpec } from '../../core/model/service.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
@@ -90,7 +93,7 @@ export function containerConfig(
     ...(spec.entrypoint === undefined ? {} : { Entrypoint: orEmpty(spec.entrypoint) }),
     ...(spec.command === undefined ? {} : { Cmd: spec.command }),
     ...(spec.user === undefined ? {} : { User: spec.user }),
-    ...(spec.workingDir === undefined ? {} : { WorkingDir: spec.workingDir }),
+    ...(spec.workingDir === undefined ? {} : { WorkingDir: requirePath(spec.workingDir, 'file') }),
     Env: wordsOf(env),
     ExposedPorts: Object.fromEntries(forwarded.map(({ inside }) => [inside, {}])),
     HostConfig: {
@@ -140,6 +143,8 @@ function orEmpty(words: readonly string[]): readonly string[] {
 }
 
 function imageRequestOf(request: StartRequest, spec: ContainerSpec): ImageRequest {
+  if (!isImageName(spec.image))
+    throw new CodedError('invalid_manifest', `spec.image: expected ${IMAGE_NAME_HINT}`);
   const blob = spec.blobs?.find(isImageArchive);
   const file = request.artifacts?.find(isImageArchive);
   return {
@@ -159,7 +164,7 @@ function mountsOf(
 ): object[] {
   const contents = [...secretFolders, ...artifacts.filter((file) => !isImageArchive(file))];
   return [
-    ...spec.mounts,
+    ...spec.mounts.map((mount) => ({ ...mount, source: requirePath(mount.source, 'host') })),
     ...volumes.map(({ path, source }) => ({ source, target: path, readOnly: false })),
     ...contents.map(({ path, source }) => ({
       source,
@@ -169,7 +174,7 @@ function mountsOf(
   ].map(({ source, target, readOnly }) => ({
     Type: 'bind',
     Source: source,
-    Target: target,
+    Target: requirePath(target, 'mountPoint'),
     ReadOnly: readOnly,
   }));
 }
@@ -177,7 +182,10 @@ function mountsOf(
 /** Empty for a spec without these fields, whose fingerprint must not change. */
 function hostAccessOf({ capabilities, hostNetwork, tmpfs }: ContainerSpec): object {
   // Without a mode, a folder keeps that of the image. Old versions of runc keep it anyway.
-  const folders = tmpfs?.map(({ path, size }) => [path, `mode=1777${size ? `,size=${size}` : ''}`]);
+  const folders = tmpfs?.map(({ path, size }) => [
+    requirePath(path, 'mountPoint'),
+    `mode=1777${size ? `,size=${size}` : ''}`,
+  ]);
   return {
     ...(folders && { Tmpfs: Object.fromEntries(folders) }),
     ...(capabilities && { CapAdd: capabilities.add, CapDrop: capabilities.drop }),

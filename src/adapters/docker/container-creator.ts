@@ -4,10 +4,12 @@
  *  D7. An instance that has a container starts again without a registry. A new instance starts
  *      with the image of the node if the registry gives no answer.
  */
+
 import { CodedError } from '../../core/model/errors.ts';
 import { type ContainerConfig, fingerprintOf } from './container-config.ts';
 import type { ContainerInstance, ContainerInstances } from './container-instances.ts';
 import type { CreateOutcome } from './engine-api.ts';
+import type { InspectedContainer } from './engine-schemas.ts';
 import { parseImageReference } from './image-reference.ts';
 import type { ImageTransfers, ImageTransfersComponents } from './image-transfers.ts';
 
@@ -37,15 +39,39 @@ export class ContainerCreator {
       const outcome = await this.#createOrPull(name, image, config, signal);
       if (outcome.kind === 'created') {
         void images.noteUse(image); // the start does not wait for it
+        const created = await engine.inspectContainer(outcome.containerId);
+        if (created === null) continue;
+        await this.#removeIfDifferent(config, created);
         return this.#instances.add(id, outcome.containerId, config);
       }
       const present = await engine.inspectContainer(name);
       if (present === null) continue;
       const fingerprint = fingerprintOf(present.Config.Labels);
       const adopted = await this.#instances.adopt(id, present.Id, present.Config.Labels);
-      if (adopted.phase === 'running' || fingerprint === config.fingerprint) return adopted;
+      if (adopted.phase === 'running') return adopted;
+      // The node may have lost power between creating this container and inspecting it.
+      const isSame = fingerprint === config.fingerprint;
+      if (isSame && (await this.#compare(config, present)).length === 0) return adopted;
+      this.#instances.delete(id);
       await engine.removeContainer(present.Id);
     }
+  }
+
+  /** Throws `runtime_failed` if the engine has not created what `config` asks for (D8). */
+  async #removeIfDifferent(config: ContainerConfig, created: InspectedContainer): Promise<void> {
+    const differences = await this.#compare(config, created);
+    if (differences.length === 0) return;
+    await this.#components.engine.removeContainer(created.Id);
+    throw new CodedError(
+      'runtime_failed',
+      `the engine created a container that differs from the request, so it was not started: ${differences.join('; ')}`,
+    );
+  }
+
+  async #compare({ body }: ContainerConfig, container: InspectedContainer): Promise<string[]> {
+    const { findDifferences } = await import('./container-inspection.ts');
+    const { isPodman } = await this.#components.engine.version();
+    return findDifferences(body, container, isPodman);
   }
 
   /** Loads the archive, or renews an image that the node has. Returns the name to use. */

@@ -1,4 +1,5 @@
 /** The devices of a container, as fields of its `HostConfig`. */
+import { requirePath } from '../../core/model/paths.ts';
 import type { Device } from '../../ports/devices.ts';
 
 /**
@@ -24,7 +25,11 @@ export function devicesOf(
   if (!paths && !reserved) return {};
   const files = (reserved ?? []).flatMap((device) => device.files);
   const all: DevicePath[] = [
-    ...(paths ?? []),
+    ...(paths ?? []).map(({ readOnly, source, target }) => ({
+      source: requirePath(source, 'device'),
+      target: target === undefined ? undefined : requirePath(target, 'mountPoint'),
+      readOnly,
+    })),
     ...files.map((source) => ({ source, readOnly: false })),
   ];
   const DeviceIDs = (reserved ?? []).flatMap(({ nvidiaId }) => nvidiaId ?? []);

@@ -1,4 +1,5 @@
 /** Writes the files that a service declares into its container. */
+import { partsOf, requirePath } from '../../core/model/paths.ts';
 import type { InstanceFile } from '../../core/model/service.ts';
 import type { EngineApi } from './engine-api.ts';
 
@@ -14,7 +15,10 @@ export class ContainerFiles {
   async put(containerId: string, files: readonly InstanceFile[]): Promise<void> {
     if (files.length === 0 && !this.#present.has(containerId)) return;
     // The archive is unpacked at the root.
-    const entries = files.map(({ path, text }) => ({ path: path.replace(/^\/+/, ''), text }));
+    const entries = files.map(({ path, text }) => ({
+      path: partsOf(requirePath(path, 'file')).join('/'),
+      text,
+    }));
     await this.#engine.putFiles(containerId, entries);
     this.#present.set(containerId, files);
   }

@@ -7,19 +7,20 @@
  * The engine's init process is not used: it would hide from the engine that a command does not
  * exist.
  *
- *  D1. A start makes only the calls that the engine needs: create and start. An image is looked for
- *      only if the engine reports that it is missing, or if its spec asks for that.
+ *  D1. A start makes only the calls that the engine needs: create, inspect (D8) and start. An
+ *      image is looked for only if the engine reports that it is missing, or if its spec says so.
  *  D2. Operations on one instance run in order. Operations on different instances do not wait for
  *      each other.
  *
  * D3 and D4, on exits, are in container-instances.ts. D5 to D7, on images, are in image-cleaner.ts,
- * image-transfers.ts and container-creator.ts.
+ * image-transfers.ts and container-creator.ts. D8 is in container-inspection.ts.
  */
 
 import { isIPv4 } from 'node:net';
 import { assert } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../../core/model/messages.ts';
+import { requirePath } from '../../core/model/paths.ts';
 import type { InstanceFile, PortSpec } from '../../core/model/service.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type {
@@ -275,7 +276,7 @@ export class ContainerRuntime implements Runtime {
   async *readFile(id: string, path: string): AsyncGenerator<Uint8Array> {
     const container = containerName(this.#node, id);
     await this.#reachEngine();
-    const archive = await this.#engine.getFile(container, path);
+    const archive = await this.#engine.getFile(container, requirePath(path, 'file'));
     if (archive === null) throw new CodedError('not_found', `the file ${path} in the container`);
     try {
       yield* fileIn(archive);

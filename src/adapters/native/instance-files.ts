@@ -17,7 +17,7 @@ import {
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { CodedError } from '../../core/model/errors.ts';
+import { partsOf, requirePath, type SafePath } from '../../core/model/paths.ts';
 import type { InstanceFile } from '../../core/model/service.ts';
 import type { InstanceSecrets } from '../../ports/runtime.ts';
 import type { FileOwner } from '../../ports/secret-files.ts';
@@ -34,7 +34,7 @@ export function writeInstanceFiles(
   secrets?: InstanceSecrets,
 ): InstanceFile[] {
   const changed = files.filter((file) =>
-    inFolderOf(workFolder, file.path, owner, (folder, name) =>
+    inFolderOf(workFolder, requirePath(file.path, 'relative'), owner, (folder, name) =>
       writeFile(folder, name, file.text, owner),
     ),
   );
@@ -52,22 +52,19 @@ export function linkInWorkFolder(
   target: string,
   owner: FileOwner | null,
 ): void {
-  inFolderOf(workFolder, path, owner, (folder, name) => linkTo(target, folder, name));
+  inFolderOf(workFolder, requirePath(path, 'relative'), owner, (folder, name) =>
+    linkTo(target, folder, name),
+  );
 }
 
 /** Calls `write` with the open folder that `path` is in, and with its last name. */
 function inFolderOf<T>(
   workFolder: string,
-  path: string,
+  path: SafePath<'relative'>,
   owner: FileOwner | null,
   write: (folder: number, name: string) => T,
 ): T {
-  if (path.startsWith('/'))
-    throw new CodedError(
-      'invalid_manifest',
-      `the file ${path}: a process finds its files below its working folder`,
-    );
-  const names = path.split('/').filter((name) => name !== '' && name !== '.');
+  const names = partsOf(path);
   const name = names.pop() ?? '';
   try {
     let folder = openFolder(workFolder);

@@ -2,9 +2,11 @@
  * Reads files that a program has left in its working folder. The program may have put links there
  * to files that only tendril may read. So links are refused, and so is a file of another user.
  */
+
 import { closeSync, constants, createReadStream, fstatSync, openSync } from 'node:fs';
 import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { partsOf, requirePath, type SafePath } from '../../core/model/paths.ts';
 import type { NativeInstance } from './instance.ts';
 import { at, openFolder } from './instance-files.ts';
 
@@ -12,7 +14,8 @@ export async function* readWrittenFile(
   instance: Pick<NativeInstance, 'folders'> | undefined,
   path: string,
 ): AsyncGenerator<Uint8Array> {
-  const file = instance ? openWrittenFile(instance.folders.work, path) : null;
+  const relative = requirePath(path, 'relative');
+  const file = instance ? openWrittenFile(instance.folders.work, relative) : null;
   if (file === null) throw new CodedError('not_found', `the file ${path} in the working folder`);
   const { size } = fstatSync(file);
   if (size > limits.blobBytes) {
@@ -23,10 +26,10 @@ export async function* readWrittenFile(
 }
 
 /** Null if it is not there, or is no ordinary file of the instance. */
-function openWrittenFile(workFolder: string, path: string): number | null {
-  const names = path.split('/').filter((name) => name !== '' && name !== '.');
+function openWrittenFile(workFolder: string, path: SafePath<'relative'>): number | null {
+  const names = partsOf(path);
   const last = names.pop();
-  if (last === undefined || path.startsWith('/')) return null;
+  if (last === undefined) return null;
   const open: number[] = [];
   try {
     let folder = openFolder(workFolder);

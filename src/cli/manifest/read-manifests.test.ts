@@ -262,7 +262,7 @@ describe('invalid manifests', () => {
       'is a Compose file with faults',
       'services:\n  web:\n    image: a b\n    build: .\n    environment: { "1": x }\n    privileged: true\n    env_file: no.env\n',
       [
-        'web.yaml:3:5: services.web.image: an image name has no spaces',
+        'web.yaml:3:5: services.web.image: an image such as nginx',
         'web.yaml:5:20: services.web.environment["1"]: an environment name has letters',
         'web.yaml:6:5: services.web.privileged: containers get more rights only by',
         'web.yaml:7:5: services.web.env_file: no.env does not exist',

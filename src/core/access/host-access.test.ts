@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { hostAllowanceSchema } from '../model/host-allowance.ts';
-import { serviceSchema } from '../model/service.ts';
+import { readSpec } from '../model/stored-spec.ts';
 import { validate } from '../model/validation.ts';
 import { beyondAllowance, describeHostAccess, hostAccessOf } from './host-access.ts';
 
@@ -12,8 +12,8 @@ const mount = (source: string, readOnly = false) => ({
 });
 
 function beyond(spec: object, allow: object = {}): string[] {
-  const service = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'web' }, spec };
-  const access = hostAccessOf(serviceSchema.parse(service).spec);
+  // Unlike a manifest, a stored spec can have a path with "..".
+  const access = hostAccessOf(readSpec(spec));
   return beyondAllowance(access, hostAllowanceSchema.parse(allow)).map(describeHostAccess);
 }
 
@@ -73,7 +73,7 @@ test('an allowance is for exactly its capability, device, user or port', () => {
 
 test.for([
   [{ mounts: [{ path: 'srv' }] }, 'an absolute path'],
-  [{ mounts: [{ path: '/srv/../etc' }] }, 'without "." and ".."'],
+  [{ mounts: [{ path: '/srv/../etc' }] }, 'a path without ".."'],
   [{ mounts: [{ path: '/srv/a', readOnly: true }, { path: '/srv' }] }, 'turn it into a link'],
   [{ devices: ['/etc/shadow'] }, 'a path such as /dev/ttyUSB0'],
   [{ ports: [8080] }, '1023'],

@@ -4,7 +4,9 @@
  *  HA1. A namespace allows a path only if it lists exactly this path. A path below it may be a
  *       symbolic link that a container has made, and only the node could see that.
  */
+
 import type { HostAllowance } from '../model/host-allowance.ts';
+import { toAbsolutePath } from '../model/paths.ts';
 import type { PlainSpec, ServiceSpec } from '../model/service.ts';
 import type { TaskWork } from '../model/task-messages.ts';
 import { plainSpecsOf } from '../model/variants.ts';
@@ -116,7 +118,7 @@ function covers(allowed: HostAccess, wanted: HostAccess): boolean {
 
 /** `..` stays in the path, so it matches no allowance (HA1). */
 function pathAccess(kind: HostAccess['kind'], path: string, readOnly: boolean): HostAccess {
-  return { kind, target: path.replace(/\/\.?(?=\/|$)/g, '') || '/', readOnly };
+  return { kind, target: path.startsWith('/') ? toAbsolutePath(path) : path, readOnly };
 }
 
 function listOf(kind: HostAccess['kind'], targets: readonly unknown[]): HostAccess[] {

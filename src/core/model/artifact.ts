@@ -2,10 +2,12 @@
  * References to blobs. A blob is a sequence of bytes that is named by its hash (ADR 0030). A folder
  * is a blob, too: the list of its files.
  */
+
 import * as z from 'zod/mini';
 import { limits } from '../base/limits.ts';
 import { parseJson } from '../base/parse-json.ts';
 import { CodedError } from './errors.ts';
+import { pathSchema } from './paths.ts';
 
 export const HASH_PATTERN = /^[0-9a-f]{64}$/;
 export const hashSchema = z.string().check(z.regex(HASH_PATTERN, 'a SHA-256 hash in hex'));
@@ -35,14 +37,11 @@ export const instanceBlobSchema = z.strictObject({
 });
 export type InstanceBlob = z.output<typeof instanceBlobSchema>;
 
-/** Each part of the path is an ordinary name, so that no file is outside its folder. */
-const PATH_IN_FOLDER = /^(?!\.{1,2}(?:\/|$))[^/\0]+(?:\/(?!\.{1,2}(?:\/|$))[^/\0]+)*$/;
-
 const folderSchema = z.object({
   files: z
     .array(
       z.object({
-        path: z.string().check(z.maxLength(4096), z.regex(PATH_IN_FOLDER)),
+        path: pathSchema('entry'),
         sha256: hashSchema,
         bytes: blobBytesSchema,
       }),

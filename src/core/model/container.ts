@@ -1,7 +1,12 @@
 /** The fields of a spec that only containers have, and their rules (docs/containers.md). */
+
 import * as z from 'zod/mini';
+import { boundedString } from '../base/bounded-string.ts';
 import { limits } from '../base/limits.ts';
+import { forManifests } from './compatibility.ts';
 import { memorySchema } from './fields.ts';
+import { IMAGE_NAME_HINT, isImageName } from './image-name.ts';
+import { findPathProblem, pathSchema, toAbsolutePath } from './paths.ts';
 
 export const IMAGE_PULL_POLICIES = ['always', 'if-missing', 'never'] as const;
 export type ImagePullPolicy = (typeof IMAGE_PULL_POLICIES)[number];
@@ -13,19 +18,21 @@ export function isImageArchive({ path }: { readonly path: string }): boolean {
   return path === IMAGE_ARCHIVE_PATH;
 }
 
-const pathOf = (pattern: RegExp, hint: string) =>
-  z.string().check(z.regex(pattern, hint), z.maxLength(4096));
-const pathInContainer = pathOf(/^\//, 'an absolute path in the container');
+export const imageSchema = boundedString(512).check(
+  forManifests(z.refine(isImageName, IMAGE_NAME_HINT)),
+);
+
+const pathInContainer = pathSchema('mountPoint');
 const readOnly = z._default(z.boolean(), false);
 
 const mountSchema = z.strictObject({
-  source: pathOf(/^\//, 'an absolute path on the node'),
+  source: pathSchema('host'),
   target: pathInContainer,
   readOnly,
 });
 
 const deviceSchema = z.strictObject({
-  source: pathOf(/^\/dev\/./, 'a device of the node, such as /dev/ttyUSB0'),
+  source: pathSchema('device'),
   /** Without it, the same path as on the node. */
   target: z.optional(pathInContainer),
   readOnly,
@@ -94,4 +101,31 @@ export function checkContainer(
         `with hostNetwork the program listens on the node: write hostPort: ${containerPort} instead`,
       );
   return issues;
+}
+
+type PathList = readonly { readonly path: string }[];
+
+interface MountedFields {
+  readonly runtime: string;
+  readonly volumes: PathList;
+  readonly artifacts: PathList;
+  readonly secrets: readonly { readonly folder?: string | undefined }[];
+  /** Of a task. */
+  readonly inputs?: PathList;
+}
+
+/** Every runtime has these fields, but only in a container are their paths mount points (PT2). */
+export function checkMountPoints(spec: MountedFields): z.core.$ZodRawIssue[] {
+  if (spec.runtime !== 'container') return [];
+  const check = (written: string | undefined, ...path: (string | number)[]) => {
+    if (written === undefined || findPathProblem(written, 'file') !== null) return [];
+    const message = findPathProblem(toAbsolutePath(written), 'mountPoint');
+    return message === null ? [] : [{ code: 'custom' as const, input: spec, path, message }];
+  };
+  return [
+    ...(['volumes', 'artifacts', 'inputs'] as const).flatMap((field) =>
+      (spec[field] ?? []).flatMap(({ path }, at) => check(path, field, at, 'path')),
+    ),
+    ...spec.secrets.flatMap(({ folder }, at) => check(folder, 'secrets', at, 'folder')),
+  ];
 }

@@ -1,5 +1,7 @@
 /** The rules for new manifests. Specs that were stored before a rule existed stay readable. */
+
 import type * as z from 'zod/mini';
+import { checkMountPoints } from './container.ts';
 import { checkAbilities } from './runtime-abilities.ts';
 import { findSharedFolder } from './secrets.ts';
 import type { PlainSpec } from './service.ts';
@@ -25,6 +27,7 @@ export function checkDeclaredSpec(context: z.core.ParsePayload<PlainSpec>): void
   const refuse = (path: (string | number)[], message: string) =>
     context.issues.push({ code: 'custom', path, message, input: context.value });
   context.issues.push(...checkAbilities(context.value), ...checkModule(context.value));
+  context.issues.push(...checkMountPoints(context.value));
   const path = pathOfNul(context.value);
   if (path !== null) refuse(path, 'has a NUL character, which no program can be given');
   const { env, files } = context.value;

@@ -1,8 +1,10 @@
 /** Schemas of amounts and of commands, which users write in several fields. */
+
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../base/duration.ts';
 import { limits } from '../base/limits.ts';
 import { BYTES_PATTERN, CORES_PATTERN, parseBytes, parseCores } from '../base/quantity.ts';
+import { pathSchema } from './paths.ts';
 
 /** Accepts a number, or a text for `parse`. `hint` describes valid input in error messages. */
 export function quantity(
@@ -70,11 +72,5 @@ export const words = z
   .array(z.string().check(z.maxLength(limits.commandWordBytes)))
   .check(z.maxLength(limits.commandWords));
 
-/** No part is `..`, so the path cannot leave its folder. */
-export const FILE_PATTERN = /^(?!(?:.*\/)?\.\.(?:\/|$))[^\0]+$/;
-export const FILE_HINT = 'a path without ".."';
-
 /** Where an instance or a task gets a file. */
-export const filePathSchema = z
-  .string()
-  .check(z.minLength(1), z.maxLength(1024), z.regex(FILE_PATTERN, FILE_HINT));
+export const filePathSchema = pathSchema('file', 1024);

@@ -1,28 +1,30 @@
 /** `Namespace.spec.allow`: the access to machines that the users of a namespace may ask for. */
+
 import * as z from 'zod/mini';
+import { boundedString } from '../base/bounded-string.ts';
 import { limits } from '../base/limits.ts';
 import { DEVICE_KIND_PATTERN } from './devices.ts';
-
-const PATH_PATTERN = /^(?:\/|(?:\/(?!\.\.?(?:\/|$))[^/\0]+)+\/?)$/;
+import { findPathProblem, pathSchema, toAbsolutePath } from './paths.ts';
 
 const listOf = <Item extends z.core.$ZodType>(item: Item) =>
   z.optional(z.array(item).check(z.maxLength(limits.hostAllowances)));
-const text = z.string().check(z.maxLength(4096));
 
 const mountSchema = z.strictObject({
-  path: text.check(z.regex(PATH_PATTERN, 'an absolute path on the node, without "." and ".."')),
+  path: pathSchema('host'),
   readOnly: z.optional(z.boolean()),
 });
 
 const isDevice = (device: string) =>
-  DEVICE_KIND_PATTERN.test(device) || (device.startsWith('/dev/') && PATH_PATTERN.test(device));
+  DEVICE_KIND_PATTERN.test(device) || findPathProblem(device, 'device') === null;
 
 export const hostAllowanceSchema = z
   .strictObject({
     mounts: listOf(mountSchema),
     /** Paths for `devices`, and kinds for `resources.devices`. */
     devices: listOf(
-      text.check(z.refine(isDevice, 'a path such as /dev/ttyUSB0, or a kind such as gpu')),
+      boundedString(4096).check(
+        z.refine(isDevice, 'a path such as /dev/ttyUSB0, or a kind such as gpu'),
+      ),
     ),
     capabilities: listOf(
       z.string().check(z.regex(/^[A-Z_]{1,32}$/, 'a capability such as NET_ADMIN, or ALL')),
@@ -35,7 +37,7 @@ export const hostAllowanceSchema = z
     actions: z.optional(z.boolean()),
   })
   .check(({ issues, value: { mounts = [] } }) => {
-    const folders = mounts.map(({ path }) => path.replace(/\/?$/, '/'));
+    const folders = mounts.map(({ path }) => toAbsolutePath(path).replace(/\/?$/, '/'));
     for (const [at, folder] of folders.entries()) {
       const outer = mounts.find(({ readOnly }, other) => {
         const candidate = folders[other] ?? folder;

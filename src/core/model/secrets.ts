@@ -3,7 +3,9 @@
  * messages. Only the orchestrator writes it: users write `secrets` and `imageLogin`
  * (docs/adr/0023-secrets.md).
  */
+
 import * as z from 'zod/mini';
+import { partsOf } from './paths.ts';
 import type { InstanceFile, ServiceSpec } from './service.ts';
 
 const usedSecretSchema = z.strictObject({
@@ -134,10 +136,6 @@ function locationOf(path: string | undefined): string | null {
     : `/${partsOf(path)
         .map((part) => `${part}/`)
         .join('')}`;
-}
-
-function partsOf(path: string): string[] {
-  return path.split('/').filter((part) => part !== '' && part !== '.');
 }
 
 /** Shorter values cannot be told from ordinary text. */

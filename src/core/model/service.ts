@@ -10,22 +10,15 @@ import { limits } from '../base/limits.ts';
 import { FULL_NAME_PATTERN } from '../base/namespaces.ts';
 import type { InstanceBlob } from './artifact.ts';
 import { forManifests } from './compatibility.ts';
-import { checkContainer, hostAccessFields, IMAGE_PULL_POLICIES } from './container.ts';
+import { checkContainer, hostAccessFields, IMAGE_PULL_POLICIES, imageSchema } from './container.ts';
 import { checkDeclaredSpec } from './declared-spec.ts';
 import { deviceCountsSchema } from './devices.ts';
-import {
-  cpuSchema,
-  durationSchema,
-  FILE_HINT,
-  FILE_PATTERN,
-  filePathSchema,
-  memorySchema,
-  words,
-} from './fields.ts';
+import { cpuSchema, durationSchema, filePathSchema, memorySchema, words } from './fields.ts';
 import { checkHealthPorts, healthSchema } from './health.ts';
 import { labelsSchema } from './labels.ts';
 import { fullNameSchema, metadataSchema, sharedWithSchema } from './names.ts';
 import { objectUseSchema } from './object.ts';
+import { pathSchema } from './paths.ts';
 import { publishSchema } from './publish.ts';
 import { DEFAULT_STOP_GRACE_MS } from './runtime-abilities.ts';
 import type { UsedSecrets } from './secrets.ts';
@@ -157,7 +150,7 @@ const contentsUseSchema = z
   .strictObject({
     name: fullNameSchema,
     /** Each value becomes a file in this folder, or else an environment variable. */
-    folder: z.optional(z.string().check(z.maxLength(1024), z.regex(FILE_PATTERN, FILE_HINT))),
+    folder: z.optional(filePathSchema),
     onChange,
   })
   .check(
@@ -170,7 +163,7 @@ const contentsUseSchema = z
 
 const fileSchema = z.strictObject({
   /** Relative to the working folder of a process; absolute in a container. */
-  path: z.string().check(z.minLength(1), z.maxLength(1280), z.regex(FILE_PATTERN, FILE_HINT)),
+  path: pathSchema('file', 1280),
   text: z.string().check(z.maxLength(limits.configBytes)),
   onChange,
 });
@@ -236,7 +229,7 @@ const processSpec = z.strictObject({
   runtime: z.literal('process'),
   /** The program and its arguments. No shell interprets them. */
   command: words.check(z.minLength(1, 'name the program to run')),
-  workingDir: z.optional(z.string().check(z.maxLength(4096))),
+  workingDir: z.optional(pathSchema('file')),
   ...native,
   ...common,
 });
@@ -262,9 +255,7 @@ const wasmSpec = z.strictObject({
 const containerSpec = z.strictObject({
   runtime: z.literal('container'),
   /** For example `busybox`, `busybox:1.36` or `busybox@sha256:...`. */
-  image: z
-    .string()
-    .check(z.minLength(1), z.maxLength(512), z.regex(/^[^\s]+$/, 'an image name has no spaces')),
+  image: imageSchema,
   /** A secret with `username` and `password` for the registry of the image. */
   imageLogin: z.optional(fullNameSchema),
   /** Without it: `always` for the tag `latest`, else `if-missing`. */
@@ -278,7 +269,7 @@ const containerSpec = z.strictObject({
   user: z.optional(
     z.string().check(z.regex(/^[\w.-]{1,64}(:[\w.-]{1,64})?$/, 'a user such as 1000 or node:node')),
   ),
-  workingDir: z.optional(z.string().check(z.maxLength(4096))),
+  workingDir: z.optional(pathSchema('file')),
   ...hostAccessFields,
   ...common,
 });

@@ -2,8 +2,11 @@
  * Tasks: work that ends (ADR 0029). A task consists of a program, which is described as that of a
  * service, and of rules: where it runs, how often it is tried, and for how long.
  */
+
 import * as z from 'zod/mini';
 import { limits } from '../base/limits.ts';
+import { tolerant } from './compatibility.ts';
+import { checkMountPoints } from './container.ts';
 import { fullNameSchema } from './names.ts';
 import { checkAbilities } from './runtime-abilities.ts';
 import { VARIABLE_PATTERN } from './secrets.ts';
@@ -97,7 +100,11 @@ export type DeclaredTask = z.output<typeof declaredTaskSchema>;
 
 export function workOf(spec: TaskSpec | DeclaredTask): TaskWork {
   const { program, rules } = partsOf(spec);
-  return { program: serviceSpecSchema.parse(program), rules: taskRulesSchema.parse(rules) };
+  // A stored task may predate a rule for manifests.
+  return {
+    program: tolerant(serviceSpecSchema).parse(program),
+    rules: tolerant(taskRulesSchema).parse(rules),
+  };
 }
 
 /** Applies the rules between the fields of a program, so that `workOf` cannot throw later. */
@@ -105,8 +112,10 @@ export function checkProgram(context: z.core.ParsePayload<TaskSpec | DeclaredTas
   if (context.issues.length > 0) return;
   const { data, error } = serviceSpecSchema.safeParse(partsOf(context.value).program);
   const { inputs, outputs } = context.value;
-  if (data)
-    context.issues.push(...checkAbilities({ ...data, inputs, outputs }), ...checkModule(data));
+  if (data) {
+    const spec = { ...data, inputs, outputs };
+    context.issues.push(...checkAbilities(spec), ...checkModule(spec), ...checkMountPoints(spec));
+  }
   for (const { message, path } of error?.issues ?? [])
     context.issues.push({ code: 'custom', input: context.value, message, path });
 }

@@ -1,15 +1,15 @@
 /** The rules for the module of `runtime: wasm` (docs/runtimes.md). */
-import type * as z from 'zod/mini';
 
-const namesOf = (path: string) => path.split('/').filter((name) => name !== '' && name !== '.');
+import type * as z from 'zod/mini';
+import { partsOf } from './paths.ts';
 
 /** The artifact that is the module, or the folder that contains it. */
 export function artifactOfModule<Artifact extends { readonly path: string }>(
   module: string,
   artifacts: readonly Artifact[],
 ): Artifact | undefined {
-  const names = namesOf(module);
-  return artifacts.find(({ path }) => namesOf(path).every((name, at) => name === names[at]));
+  const names = partsOf(module);
+  return artifacts.find(({ path }) => partsOf(path).every((name, at) => name === names[at]));
 }
 
 export function checkModule(spec: {

@@ -1,0 +1,156 @@
+/**
+ * Compares a created container with the request for it (ADR 0049). An engine may parse a field
+ * again and so create something else than it was asked for.
+ *
+ *  D8. A container starts only if the engine reports the requested mounts, and no device,
+ *      capability, privilege or network beyond the request.
+ */
+import * as z from 'zod/mini';
+import { toAbsolutePath } from '../../core/model/paths.ts';
+
+const listOf = <Item extends z.core.$ZodType>(item: Item) => z.nullish(z.array(item));
+
+/** The fields that the request and the inspection have in common. */
+const hostConfigSchema = z.object({
+  Tmpfs: z.nullish(z.record(z.string(), z.string())),
+  Devices: listOf(
+    z.object({
+      PathOnHost: z.string(),
+      PathInContainer: z.string(),
+      CgroupPermissions: z.string(),
+    }),
+  ),
+  CapAdd: listOf(z.string()),
+  CapDrop: listOf(z.string()),
+  Privileged: z._default(z.boolean(), false),
+  NetworkMode: z._default(z.string(), ''),
+});
+type HostConfig = z.output<typeof hostConfigSchema>;
+
+const source = z._default(z.string(), '');
+
+const requestSchema = z.object({
+  HostConfig: z.extend(hostConfigSchema, {
+    Mounts: listOf(
+      z.object({
+        ...{ Type: z.string(), Source: source, Target: z.string() },
+        ReadOnly: z._default(z.boolean(), false),
+      }),
+    ),
+  }),
+});
+
+const inspectionSchema = z.object({
+  HostConfig: hostConfigSchema,
+  Mounts: listOf(
+    z.object({
+      ...{ Type: z.string(), Source: source, Destination: z.string() },
+      ...{ Name: source, RW: z.boolean() },
+    }),
+  ),
+});
+
+/** The engine generates such a name for an anonymous volume, as for a `VOLUME` of the image. */
+const GENERATED_NAME = /^[0-9a-f]{64}$/;
+/** The modes in which a container has its own network namespace, on the engine's default terms. */
+const PRIVATE_NETWORK_MODES = ['', 'default', 'bridge', 'private', 'slirp4netns', 'pasta'];
+
+/**
+ * `body`: as sent to POST /containers/create. `container`: from GET /containers/{id}/json. Returns
+ * one phrase for each difference, such as `it is privileged`.
+ */
+export function findDifferences(body: object, container: object, isPodman: boolean): string[] {
+  const request = requestSchema.parse(body);
+  const inspection = inspectionSchema.safeParse(container).data;
+  if (inspection === undefined) return ['the engine does not report its mounts and privileges'];
+  const [wanted, actual] = [request.HostConfig, inspection.HostConfig];
+  const wantedMounts = requestedMounts(request);
+  const actualMounts = inspectedMounts(inspection, request);
+  return [
+    ...without(actualMounts, wantedMounts).map((mount) => `it has ${mount}`),
+    ...without(wantedMounts, actualMounts).map((mount) => `it lacks ${mount}`),
+    ...findExtraDevices(wanted, actual, isPodman),
+    ...findExtraCapabilities(wanted, actual, isPodman),
+    ...(actual.Privileged && !wanted.Privileged ? ['it is privileged'] : []),
+    ...(hasWantedNetwork(wanted, actual) ? [] : [`its network mode is ${actual.NetworkMode}`]),
+  ];
+}
+
+function requestedMounts({ HostConfig }: z.output<typeof requestSchema>): string[] {
+  const mounts = (HostConfig.Mounts ?? [])
+    .filter(({ Source, Type }) => Type !== 'volume' || Source !== '')
+    .map(({ ReadOnly, Source, Target, Type }) => describeMount(Type, Source, Target, !ReadOnly));
+  return [...mounts, ...describeTmpfs(HostConfig)];
+}
+
+function inspectedMounts(
+  { HostConfig, Mounts }: z.output<typeof inspectionSchema>,
+  request: z.output<typeof requestSchema>,
+): string[] {
+  const sources = (request.HostConfig.Mounts ?? []).map(({ Source }) => Source);
+  const isAnonymous = (name: string) => GENERATED_NAME.test(name) && !sources.includes(name);
+  const mounts = (Mounts ?? [])
+    .filter(({ Name, Type }) => Type !== 'tmpfs' && !isAnonymous(Name))
+    .map(({ Destination, Name, RW, Source, Type }) =>
+      describeMount(Type, Type === 'volume' ? Name : Source, Destination, RW),
+    );
+  return [...mounts, ...describeTmpfs(HostConfig)];
+}
+
+function describeMount(type: string, source: string, target: string, isWritable: boolean): string {
+  const from = JSON.stringify(type === 'bind' ? toAbsolutePath(source) : source);
+  const at = JSON.stringify(toAbsolutePath(target));
+  return `a ${isWritable ? 'writable' : 'read-only'} ${type} mount of ${from} at ${at}`;
+}
+
+function describeTmpfs({ Tmpfs }: HostConfig): string[] {
+  return Object.keys(Tmpfs ?? {}).map(
+    (path) => `a tmpfs at ${JSON.stringify(toAbsolutePath(path))}`,
+  );
+}
+
+/**
+ * Podman expands a folder of devices, reports no permissions, and finds the path on the host by the
+ * device's number. So only the path in the container can be compared there.
+ */
+function findExtraDevices(wanted: HostConfig, actual: HostConfig, isPodman: boolean): string[] {
+  const asFolder = (path: string) => `${toAbsolutePath(path)}/`;
+  const extra = (actual.Devices ?? []).filter(
+    (device) =>
+      !wanted.Devices?.some(({ CgroupPermissions, PathInContainer, PathOnHost }) =>
+        isPodman
+          ? asFolder(device.PathInContainer).startsWith(asFolder(PathInContainer))
+          : device.PathInContainer === PathInContainer &&
+            device.PathOnHost === PathOnHost &&
+            device.CgroupPermissions === CgroupPermissions,
+      ),
+  );
+  return extra.map((device) => `it has the device ${device.PathOnHost}`);
+}
+
+/** Podman reports both lists relative to its defaults, so only additions can be compared. */
+function findExtraCapabilities(
+  wanted: HostConfig,
+  actual: HostConfig,
+  isPodman: boolean,
+): string[] {
+  const namesOf = (list: HostConfig['CapAdd']) =>
+    (list ?? []).map((name) => name.replace(/^CAP_/, ''));
+  const beyond = (list: HostConfig['CapAdd'], limit: HostConfig['CapAdd']) =>
+    namesOf(limit).includes('ALL') ? [] : without(namesOf(list), namesOf(limit));
+  const added = beyond(actual.CapAdd, wanted.CapAdd);
+  const kept = isPodman ? [] : beyond(wanted.CapDrop, actual.CapDrop);
+  return [...added, ...kept].map((name) => `it has the capability ${name}`);
+}
+
+/** Podman reports `bridge` for any named network. */
+function hasWantedNetwork({ NetworkMode: wanted }: HostConfig, actual: HostConfig): boolean {
+  if (actual.NetworkMode === wanted) return true;
+  return (
+    wanted !== 'host' && wanted !== 'none' && PRIVATE_NETWORK_MODES.includes(actual.NetworkMode)
+  );
+}
+
+function without(items: readonly string[], others: readonly string[]): string[] {
+  return items.filter((item) => !others.includes(item));
+}
