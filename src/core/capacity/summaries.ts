@@ -7,14 +7,20 @@
  * Above the limits of groups or points, they can also change which details are removed. The
  * promises of a summary hold in any order (G1 to G3 in groups.ts, H1 to H4 in points.ts).
  *
- * Callers merge only children that accept new instances: a cordoned or disconnected node has no
- * free resources to promise.
+ * A cordoned or offline child has no free resources to promise, so callers pass its summary
+ * through `markUnavailable` before they merge it.
  */
 
 import { limits } from '../base/limits.ts';
 import type { DeviceReport } from '../model/devices.ts';
 import type { Position } from '../model/service.ts';
-import { type ResourceVector, SUMMARY_MAX, type Summary } from '../model/summary.ts';
+import {
+  type ResourceVector,
+  SUMMARY_MAX,
+  type Summary,
+  type SummaryGroup,
+  type UnavailableNodes,
+} from '../model/summary.ts';
 import { canonicalArchitecture } from './architecture.ts';
 import { limitCounts } from './device-counts.ts';
 import { compareText, gather } from './groups.ts';
@@ -75,17 +81,14 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
   let free = ZERO;
   let taskRoom = ZERO;
   let load = 0;
-  let namesComplete = true;
-  const names = new Set<string>();
   for (const summary of summaries) {
     nodes = Math.min(nodes + summary.nodes, SUMMARY_MAX.nodes);
     total = limited(add(total, summary.total));
     free = limited(add(free, summary.free));
     if (summary.taskRoom) taskRoom = limited(add(taskRoom, summary.taskRoom));
     load += summary.load * summary.nodes;
-    namesComplete &&= summary.namesComplete;
-    for (const name of summary.nodeNames) names.add(name);
   }
+  const unavailable = summaries.flatMap((summary) => summary.unavailable ?? []);
   const groups = gather(
     summaries.flatMap((summary) => summary.groups),
     limits.summaryGroups,
@@ -104,12 +107,72 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
       largest: limited(group.largest),
       points: limitPoints(mergePoints([group.points]), pointsPerGroup),
     })),
-    // The first names in alphabetical order, so that the nesting does not matter.
-    nodeNames: [...names].sort(compareText).slice(0, limits.summaryNodes),
-    namesComplete: namesComplete && names.size <= limits.summaryNodes,
+    ...mergeNames(summaries),
     ...(summaries.some(({ isDiskFull }) => isDiskFull) ? { isDiskFull: true } : {}),
     ...(summaries.some(({ isIncomplete }) => isIncomplete) ? { isIncomplete: true } : {}),
     ...(fits(taskRoom, ZERO) ? {} : { taskRoom }),
+    ...(unavailable.length > 0 ? { unavailable: mergeUnavailable(unavailable) } : {}),
+  };
+}
+
+const NO_NODES = mergeSummaries([]);
+
+/** Stands for a child that has not reported its nodes since its orchestrator started. */
+export const UNKNOWN_NODES: Summary = {
+  ...NO_NODES,
+  unavailable: { groups: [], nodeNames: [], namesComplete: false, hasUnknown: true },
+};
+
+/** The summary of a child that is offline or cordoned: the same nodes, without any capacity. */
+export function markUnavailable(summary: Summary): Summary {
+  const parts = summary.unavailable ? [summary, summary.unavailable] : [summary];
+  const merged = mergeUnavailable(parts);
+  const unavailable = summary.isIncomplete ? { ...merged, hasUnknown: true as const } : merged;
+  return { ...NO_NODES, unavailable };
+}
+
+/**
+ * Adds the offline and cordoned nodes to the groups and names. Lasting decisions, such as whether a
+ * service belongs at a site, have to use this view. Its capacity is not meaningful.
+ */
+export function includeUnavailable(summary: Summary): Summary {
+  const { unavailable } = summary;
+  if (!unavailable) return summary;
+  const groups = [...summary.groups, ...unavailable.groups];
+  return { ...summary, groups, ...mergeNames([summary, unavailable]) };
+}
+
+/** Whether the child may have further nodes of which nothing is known. */
+export function hasUnknownNodes({ isIncomplete, unavailable }: Summary): boolean {
+  return (isIncomplete ?? unavailable?.hasUnknown) === true;
+}
+
+function mergeUnavailable(parts: readonly UnavailableNodes[]): UnavailableNodes {
+  const groups = gather(
+    parts.flatMap((part) => part.groups),
+    limits.summaryGroups,
+  );
+  return {
+    groups: groups.map(withoutCapacity),
+    ...mergeNames(parts),
+    ...(parts.some(({ hasUnknown }) => hasUnknown) ? { hasUnknown: true } : {}),
+  };
+}
+
+function withoutCapacity(group: SummaryGroup): SummaryGroup {
+  const nodes = group.points.reduce((sum, { count }) => sum + count, 0);
+  const points = [{ free: ZERO, count: Math.min(nodes, SUMMARY_MAX.nodes) }];
+  return { ...group, largest: limited(group.largest), points };
+}
+
+type NodeNames = Pick<Summary, 'nodeNames' | 'namesComplete'>;
+
+/** Keeps the first names in alphabetical order, so that the nesting of merges does not matter. */
+function mergeNames(parts: readonly NodeNames[]): NodeNames {
+  const names = new Set(parts.flatMap(({ nodeNames }) => nodeNames));
+  return {
+    nodeNames: [...names].sort(compareText).slice(0, limits.summaryNodes),
+    namesComplete: names.size <= limits.summaryNodes && parts.every((part) => part.namesComplete),
   };
 }
 

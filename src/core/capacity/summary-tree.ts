@@ -131,7 +131,7 @@ function* mergeBranch(branch: Branch): Steps<Summary> {
 function workOf(summary: Summary | null | undefined): number {
   if (!summary) return 0;
   let work = 1 + Math.floor(summary.nodeNames.length / GROUP_WORK);
-  for (const { labels, points } of summary.groups)
+  for (const { labels, points } of [...summary.groups, ...(summary.unavailable?.groups ?? [])])
     work += GROUP_WORK + Object.keys(labels).length + points.length;
   return work;
 }

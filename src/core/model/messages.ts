@@ -107,6 +107,11 @@ export const instanceReportSchema = z.strictObject({
    * failed. Older parents do not know it.
    */
   updateFailures: z.optional(z.int().check(z.minimum(0))),
+  /**
+   * With an instance for each place: the remaining work of the cluster waits for nodes that are
+   * offline or cordoned, so a rollout skips the cluster.
+   */
+  isDeferred: z.optional(z.literal(true)),
   /** With an instance for each place: how many a cluster has, and would have without a quota. */
   copies: z.optional(z.strictObject({ present: copyCount, wanted: copyCount })),
   /** While its assignment has the order of a live migration. */

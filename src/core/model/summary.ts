@@ -66,6 +66,20 @@ const groupSchema = z.strictObject({
 });
 export type SummaryGroup = z.output<typeof groupSchema>;
 
+/**
+ * The nodes of a cluster that are offline or cordoned. They offer no capacity, so their points are
+ * empty, but they still decide which services belong in the cluster (ADR 0048).
+ */
+const unavailableNodesSchema = z.strictObject({
+  groups: z.array(groupSchema).check(z.maxLength(limits.summaryGroups)),
+  nodeNames: z.array(nameSchema).check(z.maxLength(limits.summaryNodes)),
+  namesComplete: z.boolean(),
+  /** Some nodes have not connected since their orchestrator started, so `groups` lacks them. */
+  hasUnknown: z.optional(z.literal(true)),
+});
+export type UnavailableNodes = z.output<typeof unavailableNodesSchema>;
+
+/** All fields except `unavailable` describe the nodes that can start instances now. */
 export const summarySchema = z.strictObject({
   nodes: nodeCount.check(z.minimum(0)),
   total: resourceVectorSchema,
@@ -90,6 +104,7 @@ export const summarySchema = z.strictObject({
   isDiskFull: z.optional(z.literal(true)),
   /** The cluster has restarted, and some of its nodes have not connected yet. */
   isIncomplete: z.optional(z.literal(true)),
+  unavailable: z.optional(unavailableNodesSchema),
 });
 export type Summary = z.output<typeof summarySchema>;
 

@@ -11,18 +11,20 @@ import type { FormationReport } from '../model/formation.ts';
 import type { InstanceState } from '../model/instance-state.ts';
 import { type InstanceReport, NO_ROOM, reportedReason } from '../model/messages.ts';
 import type { ContentsReport } from '../model/node-contents.ts';
+import type { ServiceSpec } from '../model/service.ts';
 import { isLackOfRoom } from '../placement/explain.ts';
 import type { Candidate } from '../placement/requirement.ts';
 import { copiesOf } from '../quotas/allowed-copies.ts';
 import type { ParentReports } from '../tasks/parent-reports.ts';
 import type { ChildStatus } from '../uplink/uplink-session.ts';
+import { canProgress, explainUnavailable, isAvailable } from './availability.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import { formationReport } from './child-formations.ts';
 import type { ClusterGossip } from './cluster-gossip.ts';
 import { ClusterSummary } from './cluster-summary.ts';
 import { clusterUsage } from './cluster-usage.ts';
 import type { OrchestratorInit } from './contract.ts';
-import { progressOfCopies } from './copy-updates.ts';
+import { isUpdatingCopies, progressOfCopies } from './copy-updates.ts';
 import { progressOf } from './node-contents.ts';
 import { explainNoPlace, isForEachPlace } from './places.ts';
 import type { InstanceRecord, ServiceRecord } from './records.ts';
@@ -77,7 +79,12 @@ export class ClusterStatus {
       serviceDue: (key) => this.#touched.add(key),
       refusalsChanged: (service) => this.#touched.add(service),
       serviceRemoved: (key) => this.#touched.add(key),
-      childChanged: () => this.#summary.capacityChanged(),
+      childChanged: (name) => {
+        this.#summary.capacityChanged();
+        // A cordon or a lost link can defer an update.
+        for (const instance of state.instancesOn(name))
+          if (isForEachPlace(state.specOf(instance))) this.#touched.add(instance.service);
+      },
       sessionsChanged: () => {
         this.#hasNewContents = true;
         this.touchAll(state);
@@ -116,7 +123,10 @@ export class ClusterStatus {
     return {
       epoch,
       version,
-      summary: this.#summary.current(context.nowMs, settled, candidates),
+      summary: this.#summary.current(context.nowMs, settled, () => ({
+        candidates: candidates(),
+        hasUnknown: hasUnknownChild(context),
+      })),
       instancesRevision: this.#revision,
       instances: this.#reports,
       formation: this.#refreshFormation(context),
@@ -193,6 +203,12 @@ export class ClusterStatus {
   }
 }
 
+function hasUnknownChild({ observations, state }: ViewContext): boolean {
+  for (const [name, { record }] of state.children)
+    if (!record.isFree && !observations.children.get(name)?.summary) return true;
+  return false;
+}
+
 function sameReport(a: InstanceReport, b: Omit<InstanceReport, 'sinceMs'>): boolean {
   return JSON.stringify({ ...a, sinceMs: 0 }) === JSON.stringify({ ...b, sinceMs: 0 });
 }
@@ -220,40 +236,79 @@ const UPWARD_RANK: readonly InstanceState[] = [
   'LOST',
 ];
 
+type PlacesReport = Pick<
+  InstanceReport,
+  'state' | 'reason' | 'endpoints' | 'restarts' | 'isDeferred' | 'updateFailures'
+>;
+
 /**
- * The report about an assignment with an instance for each place. Instances whose child is away do
- * not count: an update must not wait for them.
+ * The report about an assignment with an instance for each place. Instances on offline or cordoned
+ * children do not count, because a rollout must not wait for them.
  */
 function stateOfPlaces(
   { generation, key, specs }: ServiceRecord,
   context: ViewContext,
-): Pick<InstanceReport, 'state' | 'reason' | 'endpoints' | 'restarts'> {
+): PlacesReport {
   const { observations, state } = context;
   const kept = state.instancesOf(key).filter(({ leaving }) => leaving === null);
-  if (kept.length === 0)
-    return {
-      state: 'SCHEDULED_CLUSTER',
-      reason: explainNoPlace(must(specs.get(generation), 'present spec')),
-      endpoints: [],
-      restarts: 0,
-    };
+  if (kept.length === 0) return stateWithoutInstances(must(specs.get(generation), 'spec'), context);
+  const isPresent = (instance: InstanceRecord) => instance.generation === generation;
+  const isDone = (one: InstanceRecord) =>
+    isPresent(one) && observations.isReady(one) && !observations.reportOf(one)?.isDeferred;
   const here = kept.filter(
     ({ child, lost }) => !lost && (child === null || observations.hasSession(child)),
   );
-  const isPresent = (instance: InstanceRecord) => instance.generation === generation;
-  const unready = here.filter((one) => !isPresent(one) || !observations.isReady(one));
+  const endpoints = here.flatMap((one) => endpointsOf(one, context)).slice(0, limits.ports);
+  const active = here.filter((one) => canProgress(context, one, isPresent(one)));
+  const unready = active.filter((one) => !isDone(one));
   // Its successor says more than an instance that waits to be replaced.
   const first = unready.find(isPresent) ?? unready[0];
-  const problem = first && stateOf(first, context).reason;
-  const report = first && observations.reportOf(first);
-  const { length: count } = here.filter(({ id }) => state.successorOf(id) === null);
-  const said = `${here.length - unready.length} of ${count} instances are ready`;
+  if (!first) {
+    const deferred = here.find((one) => !isDone(one)) ?? (here.length === 0 ? kept[0] : undefined);
+    const done = { state: 'RUNNING', reason: '', endpoints, restarts: 0 } as const;
+    return deferred ? { ...done, ...stateOfDeferred(deferred, kept, isPresent, context) } : done;
+  }
+  const problem = stateOf(first, context).reason;
+  const report = observations.reportOf(first);
+  const { length: count } = active.filter(({ id }) => state.successorOf(id) === null);
+  const said = `${active.length - unready.length} of ${count} instances are ready`;
   return {
-    state: !first ? 'RUNNING' : report?.state === 'FAILED' ? 'FAILED' : 'STARTING',
-    reason: first ? reportedReason(problem ? `${said}; ${first.id}: ${problem}` : said) : '',
-    endpoints: here.flatMap((one) => endpointsOf(one, context)).slice(0, limits.ports),
+    state: report?.state === 'FAILED' ? 'FAILED' : 'STARTING',
+    reason: reportedReason(problem ? `${said}; ${first.id}: ${problem}` : said),
+    endpoints,
     // The parent takes back a version whose instances fail again and again.
-    restarts: first ? (report?.restarts ?? 0) : 0,
+    restarts: report?.restarts ?? 0,
+  };
+}
+
+function stateWithoutInstances(spec: ServiceSpec, context: ViewContext): PlacesReport {
+  const blank = { state: 'SCHEDULED_CLUSTER', restarts: 0 } as const;
+  const names = [...context.state.children.keys()];
+  const unavailable = names.find((name) => !isAvailable(context, name));
+  if (unavailable === undefined) return { ...blank, endpoints: [], reason: explainNoPlace(spec) };
+  const reason = explainUnavailable(context, unavailable);
+  return { ...blank, endpoints: [], reason, isDeferred: true };
+}
+
+/** Nothing can change until the child of `waiting` is available again. */
+function stateOfDeferred(
+  waiting: InstanceRecord,
+  kept: readonly InstanceRecord[],
+  isPresent: (instance: InstanceRecord) => boolean,
+  context: ViewContext,
+): Omit<PlacesReport, 'endpoints' | 'restarts'> {
+  const child = waiting.child ?? (waiting.place || kept.find((one) => one.child)?.child);
+  const own = stateOf(waiting, context);
+  const isChildAway = child && !isAvailable(context, child);
+  const isRunning = kept.some((one) => context.observations.isReady(one));
+  const isLost =
+    kept.every((one) => one.lost || one.child === null) && kept.some((one) => one.lost);
+  const isUpdating = !isPresent(waiting) || isUpdatingCopies(waiting, context.observations);
+  return {
+    state: isRunning ? 'RUNNING' : isLost ? 'LOST' : own.state === 'FAILED' ? 'FAILED' : 'STARTING',
+    reason: reportedReason(isChildAway ? explainUnavailable(context, child) : own.reason),
+    isDeferred: true,
+    ...(isUpdating ? { updateFailures: 0 } : {}),
   };
 }
 

@@ -7,9 +7,10 @@
  *      `limits.largeClusterReportMs`.
  *  T4. A summary is marked as incomplete unless its merge began in this session, and after the
  *      children were known. Otherwise the parent would stop services for lack of suitable nodes.
+ *  T5. A summary describes every child. Offline and cordoned children count as unavailable.
  */
 import { limits } from '../base/limits.ts';
-import { mergeSummaries } from '../capacity/summaries.ts';
+import { markUnavailable, mergeSummaries, UNKNOWN_NODES } from '../capacity/summaries.ts';
 import { SummaryTree } from '../capacity/summary-tree.ts';
 import type { Summary } from '../model/summary.ts';
 import { isSameExceptLoad } from '../model/summary.ts';
@@ -18,8 +19,16 @@ import type { Candidate } from '../placement/requirement.ts';
 /** A smaller change of the load alone makes no new summary. */
 const LOAD_STEP = 0.05;
 
+export interface ClusterChildren {
+  readonly candidates: readonly Candidate[];
+  /** Whether some children have not reported their nodes yet, and so are no candidates. */
+  readonly hasUnknown: boolean;
+}
+
 export class ClusterSummary {
   readonly #tree = new SummaryTree();
+  /** The tree recognises an unchanged child by the identity of its summary. */
+  readonly #unavailable = new WeakMap<Summary, Summary>();
   #merged = mergeSummaries([]);
   #marked: Summary | null = null;
   #hasChanged = true;
@@ -49,14 +58,13 @@ export class ClusterSummary {
   }
 
   /** The same object as long as the summary is the same. `settled`: the children are known. */
-  current(nowMs: number, settled: boolean, candidates: () => readonly Candidate[]): Summary {
+  current(nowMs: number, settled: boolean, children: () => ClusterChildren): Summary {
     const isDue =
       this.#hasChanged && !this.#tree.isMerging && !this.hasToWait(this.#begunAtMs, nowMs);
     if (isDue || settled !== this.#wasSettled) {
       this.#hasChanged = false;
       this.#wasSettled = settled;
-      const able = candidates().filter(({ connected, cordoned }) => connected && !cordoned);
-      if (this.#tree.begin(able)) this.#begunAtMs = nowMs;
+      if (this.#tree.begin(this.#partsOf(children()))) this.#begunAtMs = nowMs;
     }
     const fresh = this.#tree.isMerging ? this.#tree.advance() : null;
     if (fresh) this.#take(fresh);
@@ -64,6 +72,17 @@ export class ClusterSummary {
     if (this.#isComplete) return this.#merged;
     this.#marked ??= { ...this.#merged, isIncomplete: true };
     return this.#marked;
+  }
+
+  /** T5. */
+  #partsOf({ candidates, hasUnknown }: ClusterChildren): Pick<Candidate, 'name' | 'summary'>[] {
+    const parts = candidates.map(({ connected, cordoned, name, summary }) => {
+      if (connected && !cordoned) return { name, summary };
+      const marked = this.#unavailable.get(summary) ?? markUnavailable(summary);
+      this.#unavailable.set(summary, marked);
+      return { name, summary: marked };
+    });
+    return hasUnknown ? [...parts, { name: '', summary: UNKNOWN_NODES }] : parts;
   }
 
   #take(fresh: Summary): void {

@@ -7,6 +7,7 @@
  *  TL1. A node has a trusted label only if a request to its orchestrator has set it.
  *  TL2. A node of a cluster has a trusted label here only if the cluster has the same one here.
  */
+import { includeUnavailable } from '../capacity/summaries.ts';
 import { hasFeature } from '../model/features.ts';
 import { isTrustedLabel, type LabelChanges, type Labels, withChanges } from '../model/labels.ts';
 import { type Summary, type SummaryGroup, UNCLEAR } from '../model/summary.ts';
@@ -37,17 +38,25 @@ export function summaryOf(
   if (summary === null) return null;
   const known = changedSummaries.get(summary);
   if (known && known.labels === labels) return known.summary;
-  if (labels === undefined && !summary.groups.some(hasTrustedLabel)) return summary;
+  if (labels === undefined && !includeUnavailable(summary).groups.some(hasTrustedLabel))
+    return summary;
   // A cluster of an older release repeats what its nodes claim.
   const ofCluster = hasFeature(software, 'access') ? labels : undefined;
-  const groups = summary.groups.map((group) => ({
+  const relabel = (group: SummaryGroup) => ({
     ...group,
     labels: withChanges(
       withoutTrusted(group.labels),
       record.kind === 'node' ? (labels ?? {}) : confirmedIn(group, ofCluster ?? {}),
     ),
-  }));
-  const changed = { ...summary, groups };
+  });
+  const { groups, unavailable } = summary;
+  const changed = {
+    ...summary,
+    groups: groups.map(relabel),
+    ...(unavailable && {
+      unavailable: { ...unavailable, groups: unavailable.groups.map(relabel) },
+    }),
+  };
   changedSummaries.set(summary, { labels, summary: changed });
   return changed;
 }

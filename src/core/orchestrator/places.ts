@@ -5,29 +5,40 @@
  * Invariants:
  *  Q1. Each place has at most one instance, besides its successor.
  *  Q2. No instance stays at a child that does not meet `placement`, or that is being drained.
+ *  Q3. Nothing else withdraws an instance from its place: no cordon, no offline node, and no lack
+ *      of a runtime, a device or capacity (ADR 0048).
  */
 
+import { hasUnknownNodes } from '../capacity/summaries.ts';
 import { reportedReason } from '../model/messages.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import type { Summary } from '../model/summary.ts';
 import { nameOfVariant } from '../model/variant-schema.ts';
-import { explainPermanently } from '../placement/explain.ts';
-import type { Candidate } from '../placement/requirement.ts';
+import { matchesPlacement, suitsAvailableNode } from '../placement/explain.ts';
+import type { Candidate, Demand } from '../placement/requirement.ts';
 import { adjustAllowedCopies, countFreeCopies, isReserved } from '../quotas/allowed-copies.ts';
 import { mayHaveWork } from './children.ts';
 import type { PlacementDemand } from './demands.ts';
-import type { ChildState } from './records.ts';
+import type { ChildState, InstanceRecord } from './records.ts';
 import type { ServicePlan } from './service-plan.ts';
+import type { OrchestratorState } from './state.ts';
 import { isRecreating } from './update-progress.ts';
 
 /** Stands for all nodes of this orchestrator. No child has this name. */
 export const OWN_NODES = '';
 
 /**
- * `open`: it needs an instance. `closed`: an instance there stays, and none is created, because the
- * child is cordoned or has not reported yet what it has.
+ * The places that `placement` may select. An existing instance stays at each of them (Q3).
+ *  - `open`: the place needs an instance.
+ *  - `closed`: it gets no new instance, because its matching nodes are unavailable or cannot run
+ *    the service.
+ *  - `unknown`: it gets no new instance, because it has not reported all of its nodes.
  */
-export type Places = ReadonlyMap<string, 'open' | 'closed'>;
+export type PlaceState = (typeof PLACE_STATES)[number];
+export type Places = ReadonlyMap<string, PlaceState>;
+
+/** Of the states of several nodes, the first one in this list counts. */
+const PLACE_STATES = ['open', 'closed', 'unknown'] as const;
 
 export function isForEachPlace(spec: ServiceSpec): boolean {
   return typeof spec.replicas === 'string';
@@ -38,36 +49,61 @@ export function replicasOf({ replicas }: ServiceSpec): number {
   return typeof replicas === 'number' ? replicas : 0;
 }
 
-/** Finds the places of services. Remembers which children are suitable until they change. */
+/**
+ * The only place where the instance may run. Undefined: any child. An instance from when the
+ * service had a number of replicas belongs to the child that runs it.
+ */
+export function placeOfInstance(
+  state: OrchestratorState,
+  spec: ServiceSpec,
+  { child, place }: InstanceRecord,
+): string | undefined {
+  if (!isForEachPlace(spec)) return undefined;
+  if (place !== undefined) return place;
+  const kind = state.children.get(child ?? '')?.record.kind;
+  const isOnOwnNodes = spec.replicas === 'per-cluster' && kind === 'node';
+  return child === null || isOnOwnNodes ? OWN_NODES : child;
+}
+
+/** Finds the places of services. Remembers the state of each child until its summary changes. */
 export class PlaceFinder {
-  readonly #suitable = new WeakMap<Summary, Map<string, boolean>>();
+  readonly #states = new WeakMap<Summary, Map<string, PlaceState | null>>();
 
   placesOf(
     { replicas }: ServiceSpec,
-    { demand, text }: PlacementDemand,
+    demanded: PlacementDemand,
     children: Iterable<ChildState>,
     candidateOf: (child: string) => Candidate | undefined,
   ): Places {
-    const places = new Map<string, 'open' | 'closed'>();
+    const places = new Map<string, PlaceState>();
     for (const child of children) {
       const { cordoned, record } = child;
       if (!mayHaveWork(child)) continue;
       const candidate = candidateOf(record.name);
-      const isUnsuitable = candidate && !this.#isSuitable(candidate, demand, text);
-      if (isUnsuitable && !candidate.summary.isIncomplete) continue;
+      const found = candidate ? this.#stateOf(candidate, demanded) : 'unknown';
+      if (found === null) continue;
+      const state = found === 'open' && cordoned ? 'closed' : found;
       const place = replicas === 'per-cluster' && record.kind === 'node' ? OWN_NODES : record.name;
-      const isOpen = candidate !== undefined && !isUnsuitable && !cordoned;
-      if (isOpen || !places.has(place)) places.set(place, isOpen ? 'open' : 'closed');
+      const other = places.get(place) ?? state;
+      places.set(place, PLACE_STATES.indexOf(other) < PLACE_STATES.indexOf(state) ? other : state);
     }
     return places;
   }
 
-  #isSuitable(candidate: Candidate, demand: PlacementDemand['demand'], text: string): boolean {
-    const known = this.#suitable.get(candidate.summary) ?? new Map<string, boolean>();
-    const isSuitable = known.get(text) ?? explainPermanently(demand, candidate) === null;
-    this.#suitable.set(candidate.summary, known.set(text, isSuitable));
-    return isSuitable;
+  #stateOf(candidate: Candidate, { demand, text }: PlacementDemand): PlaceState | null {
+    const known = this.#states.get(candidate.summary) ?? new Map<string, PlaceState | null>();
+    if (!known.has(text)) known.set(text, stateOfPlace(demand, candidate));
+    this.#states.set(candidate.summary, known);
+    return known.get(text) ?? null;
   }
+}
+
+/** Null: `placement` does not select the child. */
+function stateOfPlace(demand: Demand, candidate: Candidate): PlaceState | null {
+  if (suitsAvailableNode(demand, candidate)) return 'open';
+  if (matchesPlacement(demand, candidate)) return 'closed';
+  const isOtherCluster = demand.cluster !== null && demand.cluster !== candidate.name;
+  return hasUnknownNodes(candidate.summary) && !isOtherCluster ? 'unknown' : null;
 }
 
 /** Creates missing instances, and stops those whose place does not need them. */
@@ -75,14 +111,9 @@ export function matchPlaces(plan: ServicePlan): void {
   const places = plan.context.placesOf(plan.spec);
   const covered = new Set<string>();
   for (const instance of plan.byUsefulness()) {
-    const old = plan.find(instance.replaces ?? '');
-    // It counts when the instance that it replaces does not any more.
-    const isSuccessor = old !== undefined && plan.isHere(old);
-    if (isSuccessor || plan.stopped.has(instance.id)) continue;
+    if (plan.isSuccessor(instance) || plan.stopped.has(instance.id)) continue;
     const place = plan.placeOf(instance) ?? OWN_NODES;
-    const isReplaced =
-      place === OWN_NODES && plan.lost.has(instance.id) && plan.isReplaceable(instance);
-    if (isReplaced && places.has(place)) continue; // another own node takes over
+    if (plan.isBeingReplaced(instance) && places.has(place)) continue; // by another own node
     if (!places.has(place) || covered.has(place)) {
       plan.withdraw(instance, 'scaling');
       plan.dropSuccessorOf(instance);

@@ -47,6 +47,7 @@ import {
   finishReplacements,
   isRecreating,
   judgeVersion,
+  refusePlacelessVersion,
   updateOutdated,
 } from './update-progress.ts';
 import { unusedVolumes } from './volumes.ts';
@@ -67,7 +68,7 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   unplaceRefused(plan);
   keepUsedVolumes(plan);
   // A version that fails changes what every instance should be, so all else waits for that.
-  if (judgeVersion(plan)) return plan.decisions;
+  if (judgeVersion(plan) || refusePlacelessVersion(plan)) return plan.decisions;
   adoptSameProgram(plan);
   advanceLiveMoves(plan);
   finishReplacements(plan);
@@ -262,9 +263,7 @@ function stillStopping(plan: ServicePlan): number {
  */
 function doesCount(plan: ServicePlan, instance: InstanceRecord): boolean {
   if (plan.stopped.has(instance.id)) return false;
-  if (plan.lost.has(instance.id)) return !plan.isReplaceable(instance);
-  const old = instance.replaces === null ? undefined : plan.find(instance.replaces);
-  return !old || plan.stopped.has(old.id) || (plan.lost.has(old.id) && plan.isReplaceable(old));
+  return !plan.isBeingReplaced(instance) && !plan.isSuccessor(instance);
 }
 
 function placeWaiting(plan: ServicePlan): void {

@@ -7,12 +7,13 @@ import { idPrefixOf } from '../base/namespaces.ts';
 import type { Feature } from '../model/features.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { hasState } from '../model/volume.ts';
+import { canProgress } from './availability.ts';
 import { mayHaveWork } from './children.ts';
 import type { Decision } from './commands.ts';
 import { positionOfInstance } from './destinations.ts';
 import type { Observations } from './observations.ts';
 import type { PlacementRequest, PlacementResult } from './placer.ts';
-import { isForEachPlace, OWN_NODES, type Places } from './places.ts';
+import { OWN_NODES, type Places, placeOfInstance } from './places.ts';
 import type {
   Addition,
   InstanceRecord,
@@ -122,29 +123,15 @@ export class ServicePlan {
     return !this.stopped.has(id) && !this.lost.has(id);
   }
 
-  /**
-   * Whether an update waits for it. Not if its only place is a child that is not connected, or that
-   * is cordoned and so keeps what it has.
-   */
+  /** Whether an update waits for it. */
   isUpdatable(instance: InstanceRecord): boolean {
-    if (!this.isHere(instance)) return false;
-    const isHeld = this.isBound(instance) && !this.hasPresentVersion(instance);
-    const place = isHeld ? instance.child : this.placeOf(instance);
-    if (place === undefined || place === null || place === OWN_NODES) return true;
-    const { observations, state } = this.context;
-    return observations.hasSession(place) && state.children.get(place)?.cordoned === false;
+    return (
+      this.isHere(instance) && canProgress(this.context, instance, this.hasPresentVersion(instance))
+    );
   }
 
-  /**
-   * The only place where it may run (places.ts). Undefined: any child. An instance from when the
-   * service had a number of replicas belongs to the child that runs it.
-   */
-  placeOf({ child, place }: InstanceRecord): string | undefined {
-    if (!isForEachPlace(this.spec)) return undefined;
-    if (place !== undefined) return place;
-    const kind = this.context.state.children.get(child ?? '')?.record.kind;
-    const isOnOwnNodes = this.spec.replicas === 'per-cluster' && kind === 'node';
-    return child === null || isOnOwnNodes ? OWN_NODES : child;
+  placeOf(instance: InstanceRecord): string | undefined {
+    return placeOfInstance(this.context.state, this.spec, instance);
   }
 
   /** Whether it cannot move, because its data is on its child. */
@@ -192,6 +179,18 @@ export class ServicePlan {
   /** Whether it is replaced when it is lost. */
   isReplaceable(instance: InstanceRecord): boolean {
     return this.context.state.specOf(instance).disconnect.replace && !this.isBound(instance);
+  }
+
+  /** Whether the instance that it replaces still counts, so that the instance itself does not. */
+  isSuccessor({ replaces }: InstanceRecord): boolean {
+    const old = this.find(replaces ?? '');
+    return old !== undefined && !this.stopped.has(old.id) && !this.isBeingReplaced(old);
+  }
+
+  /** Whether it is lost, and another child may take over. */
+  isBeingReplaced(instance: InstanceRecord): boolean {
+    if (!this.lost.has(instance.id) || !this.isReplaceable(instance)) return false;
+    return (this.placeOf(instance) ?? OWN_NODES) === OWN_NODES;
   }
 
   lostWithoutSuccessor(): InstanceRecord | null {

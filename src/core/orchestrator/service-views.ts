@@ -186,7 +186,10 @@ function reasonOfUpdate(
   // The successor of an instance has the same place, and says more.
   const places = instances.filter(({ id }) => context.state.successorOf(id) === null);
   const isNew = (one: InstanceRecord) => one.generation === generation;
-  const missing = places.filter((one) => !isNew(one) || !context.observations.isReady(one));
+  const { observations } = context;
+  const missing = places.filter(
+    (one) => !isNew(one) || !observations.isReady(one) || isUpdatingCopies(one, observations),
+  );
   const said = `${places.length - missing.length} of ${places.length} have the new version`;
   // The update waits for those that have begun.
   const ordered = missing.toSorted((a, b) => Number(isNew(b)) - Number(isNew(a)));

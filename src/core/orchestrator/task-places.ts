@@ -1,6 +1,7 @@
 /** Where tasks run that are bound to a place, and which parts cannot run here at all. */
 
 import { limits } from '../base/limits.ts';
+import { includeUnavailable } from '../capacity/summaries.ts';
 import { reportedReason } from '../model/messages.ts';
 import type { PartView, RunView } from '../model/run-view.ts';
 import { quotaLookup, quotaOf } from '../quotas/namespace-use.ts';
@@ -17,6 +18,9 @@ import type { ViewContext } from './views.ts';
 
 /** What a cluster cannot begin within this time may begin sooner elsewhere. */
 const RETURN_AFTER_MS = 10_000;
+
+/** How long a part waits for the offline or cordoned nodes of its site before it fails. */
+const WAIT_FOR_NODES_MS = 60_000;
 
 export interface KnownChild extends TaskChild {
   readonly isConnected: boolean;
@@ -79,7 +83,9 @@ export function placesOfRun(
 ): RunPlaces {
   const work = state.tasks.workOf(run);
   const demand = demandOf(work, {});
-  const able = children.filter((child) => meetsDemand(child, demand));
+  const able = children.filter((child) =>
+    meetsDemand({ ...child, summary: includeUnavailable(child.summary) }, demand),
+  );
   const namesOf = (kind: TaskChild['kind']) =>
     able.flatMap((child) => (child.kind === kind ? child.name : [])).sort();
   const [nodes, clusters] = [namesOf('node'), namesOf('cluster')];
@@ -129,6 +135,10 @@ function causeToGiveUp(
     return { outcome: 'refused', reason: `${place} ${what}` };
   }
   if (!areChildrenKnown) return null;
+  const site = place ? children.find(({ name }) => name === place) : undefined;
+  const isOverdue = nowMs - run.createdAtMs > WAIT_FOR_NODES_MS;
+  if (isOverdue && site?.summary.unavailable && !meetsDemand(site, demand))
+    return { outcome: 'refused', reason: `the matching nodes of ${place} are offline or cordoned` };
   if (part.refusals && !children.some((child) => mayAccept(child, demand)))
     return { outcome: 'refused', reason: joinRefusals(part.refusals) };
   if (!run.isOfParent) return null;

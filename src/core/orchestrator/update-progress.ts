@@ -25,10 +25,11 @@ export function judgeVersion(plan: ServicePlan): boolean {
   if (presentVersion(service)?.outcome !== 'open') return false;
   const { generation, key, replicas } = service;
   const present = kept.filter((one) => one.generation === generation && plan.isUpdatable(one));
+  const isDeferred = (one: InstanceRecord) => plan.context.observations.reportOf(one)?.isDeferred;
   const isComplete =
     present.length >= replicas &&
     present.every((one) => plan.isProven(one)) &&
-    kept.some((one) => one.generation === generation && plan.isProven(one)) &&
+    kept.some((one) => one.generation === generation && plan.isProven(one) && !isDeferred(one)) &&
     !kept.some((one) => one.generation !== generation && plan.isUpdatable(one));
   if (isComplete) {
     decisions.push({ do: 'completeVersion', service: key, generation });
@@ -43,6 +44,27 @@ export function judgeVersion(plan: ServicePlan): boolean {
     return true;
   }
   return false;
+}
+
+/**
+ * A new `placement` that selects no place at all is a mistake, such as a misspelt label. It would
+ * remove the service from every site, so the version fails instead. Returns whether the instances
+ * have to stay as they are.
+ */
+export function refusePlacelessVersion(plan: ServicePlan): boolean {
+  const { context, decisions, kept, service, spec } = plan;
+  if (!isForEachPlace(spec) || presentVersion(service)?.outcome !== 'open') return false;
+  const isMoved = (one: InstanceRecord) =>
+    !plan.hasPresentVersion(one) && !isSamePlace(context.state.specOf(one), spec);
+  const to = returnTarget(plan);
+  if (to === undefined || !kept.some(isMoved)) return false;
+  const places = [...context.placesOf(spec).values()];
+  if (places.some((place) => place !== 'unknown')) return false;
+  const { generation, key } = service;
+  const reason = 'no node matches its placement';
+  if (places.length === 0)
+    decisions.push({ do: 'failVersion', service: key, generation, reason, to });
+  return true;
 }
 
 /** The last version that worked, or else one of which an instance is ready. */

@@ -86,7 +86,10 @@ export const CANDIDATE_CONSTRAINTS: readonly CandidateConstraint[] = [
     kind: 'no_nodes',
     isTemporary: false,
     isMet: (_, { summary }) => summary.groups.length > 0,
-    reason: (_, { kind }) => (kind === 'node' ? 'has not reported its resources' : 'has no nodes'),
+    reason: (_, { kind, summary }) => {
+      if (kind === 'node') return 'has not reported its resources';
+      return summary.unavailable ? 'has only offline or cordoned nodes' : 'has no nodes';
+    },
   },
   {
     kind: 'software',

@@ -1,5 +1,6 @@
 /** Why a candidate cannot take a demand, in words for the user who waits for it. */
-import { fits } from '../capacity/vectors.ts';
+import { includeUnavailable } from '../capacity/summaries.ts';
+import { fits, ZERO } from '../capacity/vectors.ts';
 import type { SummaryGroup } from '../model/summary.ts';
 import type { RefusalView } from '../model/views.ts';
 import { lacking, lackingDevice } from './amounts.ts';
@@ -18,9 +19,30 @@ export function explain(demand: Demand, candidate: Candidate): PlacementRefusal 
   return refusalBy(demand, candidate, 'free');
 }
 
-/** Why the candidate could not take the demand even with nothing else on it. Null if it might. */
+/**
+ * Why the candidate could not take the demand even with nothing else on it, and with all of its
+ * nodes available. Null if it might.
+ */
 export function explainPermanently(demand: Demand, candidate: Candidate): PlacementRefusal | null {
-  return refusalBy(demand, candidate, 'ever');
+  return refusalBy(
+    demand,
+    { ...candidate, summary: includeUnavailable(candidate.summary) },
+    'ever',
+  );
+}
+
+/** Whether one of the candidate's available nodes might take the demand with nothing else on it. */
+export function suitsAvailableNode(demand: Demand, candidate: Candidate): boolean {
+  return refusalBy(demand, candidate, 'ever') === null;
+}
+
+/**
+ * Whether `placement` may select any node of the candidate, available or not. Runtimes, devices and
+ * capacity do not count: a container engine can be down, and a camera can be unplugged.
+ */
+export function matchesPlacement(demand: Demand, candidate: Candidate): boolean {
+  const constraints = demand.constraints.filter(({ kind }) => kind !== 'runtime');
+  return explainPermanently({ ...demand, constraints, need: ZERO }, candidate) === null;
 }
 
 /** Whether the end of another instance can lift the refusal. */

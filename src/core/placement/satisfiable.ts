@@ -16,7 +16,7 @@ export function checkSatisfiable(
   const refusals: PlacementRefusal[] = [];
   for (const candidate of candidates) {
     const refusal = explainPermanently(demand, candidate);
-    if (refusal === null) return ok(null);
+    if (refusal === null || candidate.summary.unavailable?.hasUnknown) return ok(null);
     refusals.push(refusal);
   }
   return refused(refusals);
