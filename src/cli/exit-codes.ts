@@ -44,6 +44,7 @@ const BY_ERROR: Partial<Record<ErrorCode, ExitName>> = {
   not_a_member: 'refused',
   certificate_refused: 'refused',
   conflict: 'refused',
+  other_project: 'refused',
   upgrade_needed: 'refused',
   limit_reached: 'refused',
   impossible: 'refused',

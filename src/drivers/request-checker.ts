@@ -13,6 +13,7 @@ import type { DeclaredTask, TaskSchedule } from '../core/model/task.ts';
 import type { ChildView } from '../core/model/views.ts';
 import { refuseLastAdministrator } from '../core/orchestrator/administrators.ts';
 import { clustersWithOwnServices } from '../core/orchestrator/child-formations.ts';
+import { findProjectConflict } from '../core/orchestrator/projects.ts';
 import { stateOf } from '../core/orchestrator/views.ts';
 import { findQuotaRefusal } from '../core/quotas/check-request.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -57,8 +58,9 @@ export class RequestChecker {
 
   /** Null: the request goes to the log. */
   answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
-    const overQuota = findQuotaRefusal(this.#components.driver.core.state, request);
-    if (overQuota !== null) return refused(overQuota);
+    const { state } = this.#components.driver.core;
+    const refusal = findProjectConflict(state, request) ?? findQuotaRefusal(state, request);
+    if (refusal !== null) return refused(refusal);
     if (request.type === 'migrateInstance')
       return this.#checkRunning(request) ?? this.#checkTarget(request);
     if (request.type === 'applyResource' && request.kind === 'Task')

@@ -1,4 +1,5 @@
 /** Applies several resources, or none if one of them is not valid. */
+
 import * as z from 'zod/mini';
 import { must } from '../../core/base/assert.ts';
 import { isEqual } from '../../core/base/equal.ts';
@@ -11,6 +12,7 @@ import { inApplyOrder } from '../../core/kinds/service/apply-order.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { topologyKind } from '../../core/kinds/topology/kind.ts';
 import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
+import { projectOf } from '../../core/model/project.ts';
 import type { ServiceSpec } from '../../core/model/service.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
 import type { UserBackend } from '../access/user-backend.ts';
@@ -38,7 +40,7 @@ export function applyRoutes(api: Api): void {
         body: applyBodySchema,
         response: { 200: applyAnswerSchema },
       },
-      config: { permission: 'any', errors: ['invalid_manifest', 'unknown_kind'] },
+      config: { permission: 'any', errors: ['invalid_manifest', 'unknown_kind', 'other_project'] },
     },
     async (request) => {
       const resources = readResources(request.body.resources);
@@ -47,6 +49,7 @@ export function applyRoutes(api: Api): void {
         const { metadata, spec } = resource;
         backend.checkRequest(ofResource(resource).applyRequest({ ...metadata, spec }));
       }
+      checkProjects(backend, resources);
       if (request.query.dryRun)
         return { items: resources.map((resource) => difference(backend, resource)) };
       const key = idempotencyKey(request);
@@ -64,6 +67,20 @@ export function applyRoutes(api: Api): void {
       return { items: resources.flatMap((resource) => items.get(resource) ?? []) };
     },
   );
+}
+
+/**
+ * Throws `other_project` before anything is applied. Otherwise the accepted services of a Compose
+ * file would connect to the database of the project that has the name.
+ */
+function checkProjects(backend: UserBackend, resources: readonly Resource[]): void {
+  for (const resource of resources) {
+    const { metadata, spec } = resource;
+    if (projectOf(metadata.labels) === undefined) continue;
+    const answer = backend.answerEarly(ofResource(resource).applyRequest({ ...metadata, spec }));
+    if (answer?.ok === false && answer.error.code === 'other_project')
+      throw refusalError(answer.error);
+  }
 }
 
 /** Kinds that other kinds use come first. Topologies are applied together. */

@@ -1,6 +1,7 @@
 /** The routes of all kinds of resources: list, get, put and delete. */
 
 import * as z from 'zod/mini';
+import { limits } from '../../core/base/limits.ts';
 import { namespaceOf } from '../../core/base/namespaces.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
@@ -17,6 +18,10 @@ import { nameParamsSchema, outcomeSchema, page, readParamsSchema } from '../sche
 const listQuerySchema = z.strictObject({
   namespace: z.optional(namespaceNameSchema),
   ...pageFields,
+});
+
+const deleteQuerySchema = z.strictObject({
+  project: z.optional(z.string().check(z.maxLength(limits.labelValueLength))),
 });
 
 export function resourceRoutes(api: Api, context: RouteContext): void {
@@ -115,12 +120,21 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
       schema: {
         operationId: `delete${kind.kind}`,
         summary: `Deletes a ${singular}`,
+        description: 'With `project`, only if it belongs to this Compose project.',
         tags,
+        querystring: deleteQuerySchema,
         params: nameParamsSchema,
         response: { 200: outcomeSchema },
       },
-      config: { permission: kind.permissions.write, errors: ['not_found', 'conflict'] },
+      config: {
+        permission: kind.permissions.write,
+        errors: ['not_found', 'conflict', 'other_project'],
+      },
     },
-    (request) => submit(request, kind.deleteRequest(request.params.name)),
+    (request) => {
+      const { project } = request.query;
+      const deletion = kind.deleteRequest(request.params.name);
+      return submit(request, { ...deletion, ...(project !== undefined && { project }) });
+    },
   );
 }

@@ -114,8 +114,11 @@ export class ApiClient {
     return this.#get(kind.viewSchema, `/v1/${kind.plural}/${encodeURIComponent(name)}`);
   }
 
-  deleteResource(kind: ResourceKind, name: string): Promise<ApplyOutcome> {
-    return this.#write(outcomeSchema, 'DELETE', `/v1/${kind.plural}/${encodeURIComponent(name)}`);
+  /** `project`: only if the resource belongs to this Compose project. */
+  deleteResource(kind: ResourceKind, name: string, project?: string): Promise<ApplyOutcome> {
+    const query = project === undefined ? '' : `?project=${encodeURIComponent(project)}`;
+    const path = `/v1/${kind.plural}/${encodeURIComponent(name)}${query}`;
+    return this.#write(outcomeSchema, 'DELETE', path);
   }
 
   async services(): Promise<readonly ServiceView[]> {

@@ -3,6 +3,7 @@
 import { type Command, Option } from 'commander';
 import { KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { projectOf } from '../../core/model/project.ts';
 import { HOST_FOLDERS } from '../../core/model/volume.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { chooseNamespace, withClient } from '../connect.ts';
@@ -28,6 +29,11 @@ interface DeleteFlags extends WaitFlags {
   readonly orphan?: boolean;
   readonly stop?: boolean;
   readonly force?: boolean;
+}
+
+interface DeletedResource extends Reference {
+  /** Set if it comes from a Compose file. */
+  readonly project?: string | undefined;
 }
 
 const DELETABLE = [...RESOURCE_KINDS.map(({ singular }) => singular), 'volume'];
@@ -95,7 +101,7 @@ async function referencesOf(
   kind: string | undefined,
   names: readonly string[],
   files: readonly string[] | undefined,
-): Promise<readonly Reference[]> {
+): Promise<readonly DeletedResource[]> {
   if (files === undefined) {
     checkDeletable(kind?.split('/')[0]);
     const references = kind === undefined ? [] : parseReferences([kind, ...names], DELETABLE);
@@ -117,8 +123,10 @@ async function referencesOf(
   // Kinds that other kinds use come last.
   const kinds = RESOURCE_KINDS.toReversed();
   return kinds.flatMap(({ kind: written, singular }) =>
-    manifests.flatMap(({ resource }) =>
-      resource.kind === written ? { kind: singular, name: resource.metadata.name } : [],
+    manifests.flatMap(({ resource: { kind, metadata } }) =>
+      kind === written
+        ? { kind: singular, name: metadata.name, project: projectOf(metadata.labels) }
+        : [],
     ),
   );
 }
@@ -158,14 +166,14 @@ function checkDependents(
 async function deleteOne(
   shell: Shell,
   client: ApiClient,
-  { kind, name }: Reference,
+  { kind, name, project }: DeletedResource,
   { force = false, ignoreNotFound = false, orphan = false, stop = false }: DeleteFlags,
 ): Promise<void> {
   try {
     if (orphan) await client.decideOnTopology(name, 'orphan');
     else if (force || stop) await client.dissolveTopology(name, { force, stop });
     else if (kind === 'volume') await client.deleteVolume(name);
-    else await client.deleteResource(resourceKind(kind), name);
+    else await client.deleteResource(resourceKind(kind), name, project);
     shell.stdout.write(`${kind}/${name} deleted${orphan ? ', its clusters go on' : ''}\n`);
     if (kind === 'service') await nameVolumes(shell, client, name);
   } catch (error) {

@@ -2,6 +2,7 @@
  * Converts a Docker Compose file to services, configs and secrets (docs/compose.md). It follows the
  * Compose Specification. The caller reads the files that the Compose file names.
  */
+import { PROJECT_LABEL } from '../../core/model/project.ts';
 import { API_VERSION } from '../../core/model/service.ts';
 import { ContentsReader, type DeclaredContents } from './contents.ts';
 import type { Variables } from './interpolate.ts';
@@ -9,6 +10,7 @@ import { Neighbours, type UsedNeighbour } from './neighbours.ts';
 import type { ComposeFile } from './parse-compose.ts';
 import type { Place } from './place.ts';
 import { type DeclaredPort, portsOf } from './ports.ts';
+import { findProjectName } from './project-name.ts';
 import { type Draft, draftOf } from './service-draft.ts';
 import { assignmentsOf, type FileTexts } from './variables.ts';
 import { checkVolumes } from './volumes.ts';
@@ -32,6 +34,7 @@ export function convertCompose(
   place: Place,
   context: ComposeContext,
 ): ConvertedResource[] {
+  const project = findProjectName(file, place, context);
   const contents = new ContentsReader(place, { ...context, declared: file });
   const drafts = Object.entries(file.services).map(([key, service]) =>
     draftOf(key, service, {
@@ -50,9 +53,9 @@ export function convertCompose(
     }),
   );
   const services = drafts.map((draft) =>
-    convertedService(draft, ports.get(draft) ?? [], neighbours.usesOf(draft, reachable)),
+    convertedService(draft, ports.get(draft) ?? [], neighbours.usesOf(draft, reachable), project),
   );
-  return [...contents.found.map((one) => convertedContents(one, place)), ...services];
+  return [...contents.found.map((one) => convertedContents(one, place, project)), ...services];
 }
 
 /** The ports that other services use come first. */
@@ -103,12 +106,14 @@ function convertedService(
   { name, place, service, spec }: Draft,
   ports: readonly DeclaredPort[],
   uses: readonly UsedNeighbour[],
+  project: string,
 ): ConvertedResource {
   const labels = Object.fromEntries(
     assignmentsOf(service.labels).map(([label, value]) => [label, value ?? '']),
   );
   if (Object.keys(labels).length > 0)
     place.at('labels').note('services have them, but not their containers');
+  labels[PROJECT_LABEL] = project;
   return {
     value: {
       ...{ apiVersion: API_VERSION, kind: 'Service', metadata: { name, labels } },
@@ -137,11 +142,12 @@ function readinessOf(health: unknown, ports: readonly DeclaredPort[]): unknown {
 function convertedContents(
   { data, name, section, source }: DeclaredContents,
   place: Place,
+  project: string,
 ): ConvertedResource {
   return {
     value: {
       ...{ apiVersion: API_VERSION, kind: section === 'secrets' ? 'Secret' : 'Config' },
-      ...{ metadata: { name }, spec: { data } },
+      ...{ metadata: { name, labels: { [PROJECT_LABEL]: project } }, spec: { data } },
     },
     placeOf: () => place.at(section, source),
   };

@@ -29,7 +29,6 @@ export const FILE_FIELDS: OtherFields = {
   refused: { include: RESOLVE, models: 'Tendril runs only containers' },
   noted: {
     version: 'has no effect, as in Docker Compose',
-    name: 'has no effect: services are named as in the file, without a project',
   },
 };
 

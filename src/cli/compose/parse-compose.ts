@@ -24,6 +24,7 @@ import {
 } from './schema.ts';
 
 export interface ComposeFile {
+  readonly name: string | undefined;
   readonly services: Readonly<Record<string, ComposeService>>;
   readonly configs: Readonly<Record<string, ComposeContents>>;
   readonly secrets: Readonly<Record<string, ComposeContents>>;
@@ -56,6 +57,7 @@ export function parseCompose(value: Section, variables: Variables, place: Place)
   for (const [name, section] of Object.entries(volumes))
     checkUnused(section, VOLUME_FIELDS, place.at('volumes', name));
   return {
+    name: file?.name,
     configs: contentsOf('configs', configs),
     secrets: contentsOf('secrets', secrets),
     services: readEach(isTooLarge ? {} : services, place.at('services'), readService),

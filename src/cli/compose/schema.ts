@@ -180,6 +180,7 @@ export type ComposeContents = z.output<typeof contentsSchema>;
 const section = z.record(z.string(), z.unknown());
 
 export const composeFileSchema = z.strictObject({
+  name: z.optional(scalar),
   services: z.record(z.string(), section),
   configs: z._default(z.record(z.string(), section), {}),
   secrets: z._default(z.record(z.string(), section), {}),

@@ -159,6 +159,20 @@ note: compose.yaml:3:3: services.my_web: is called my-web; other services also f
 `);
   });
 
+  it.each([
+    ['', {}, 'my_shop'],
+    ['name: blog', {}, 'blog'],
+    ['name: blog', { COMPOSE_PROJECT_NAME: 'wiki' }, 'wiki'],
+  ])('labels each resource with its Compose project (%j, %j)', async (line, env, project) => {
+    await mkdir(join(directory, 'My_Shop'), { recursive: true });
+    const services = 'services: { db: { image: a, configs: [motd] } }';
+    const text = `${line}\n${services}\nconfigs: { motd: { content: hello } }`;
+    await writeFile(join(directory, 'My_Shop/compose.yaml'), text);
+    const manifests = await readManifests({ ...shellWith(), env }, ['My_Shop/compose.yaml']);
+    const labels = { 'com.docker.compose.project': project };
+    expect(manifests.map(({ resource }) => resource.metadata.labels)).toEqual([labels, labels]);
+  });
+
   it('reuses blocks by anchor and merge key', async () => {
     const [manifest] = await read(`${good}  resources: &r {cpu: 250m}\n  env: {A: &a x, B: *a}\n`);
     expect(manifest?.resource.spec).toMatchObject({ env: { A: 'x', B: 'x' } });

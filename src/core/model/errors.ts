@@ -158,6 +158,11 @@ const table = {
     message: 'The program may not use this object',
     hint: 'Name it in the spec of the service or task, below objects; with write: true if it changes it.',
   },
+  other_project: {
+    status: 409,
+    message: 'The name is taken outside this Compose project',
+    hint: 'Give each project its own namespace: tendril namespace create NAME, then add -n NAME. If it is the same project, set name at the top of the file.',
+  },
   conflict: {
     status: 409,
     message: 'Conflict',

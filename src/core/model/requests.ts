@@ -26,8 +26,8 @@ export type ClientRequest =
       readonly labels: Readonly<Record<string, string>>;
       readonly spec: ServiceSpec;
     }
-  /** Stops all instances and deletes the service. */
-  | { readonly type: 'deleteService'; readonly name: string }
+  /** Stops all instances and deletes the service. `project`: only if it belongs to this project. */
+  | { readonly type: 'deleteService'; readonly name: string; readonly project?: string | undefined }
   /** For all other kinds of resources (core/kinds). */
   | {
       readonly type: 'applyResource';
@@ -47,7 +47,12 @@ export type ClientRequest =
         readonly spec: unknown;
       }[];
     }
-  | { readonly type: 'deleteResource'; readonly kind: string; readonly name: string }
+  | {
+      readonly type: 'deleteResource';
+      readonly kind: string;
+      readonly name: string;
+      readonly project?: string | undefined;
+    }
   | { readonly type: 'scaleService'; readonly name: string; readonly replicas: number }
   /**
    * Starts the first instance of a self-organising service that has ended for lack of users.

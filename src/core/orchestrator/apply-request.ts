@@ -22,6 +22,7 @@ import {
   revertTopology,
 } from './formation-requests.ts';
 import { deleteObjects, setObjects } from './object-requests.ts';
+import { findProjectConflict } from './projects.ts';
 import { promoteService, restartService, rollbackService } from './release-requests.ts';
 import { type RequestHandler, refuseRequest } from './request-handler.ts';
 import { findMissingNamespace } from './request-namespaces.ts';
@@ -85,8 +86,8 @@ export function applyRequest(
 ): RequestAnswer {
   const missing = findMissingNamespace(state, request);
   if (missing !== undefined) return refuseRequest('namespace_missing', missing);
-  const overQuota = findQuotaRefusal(state, request);
-  if (overQuota !== null) return refused(overQuota);
+  const refusal = findProjectConflict(state, request) ?? findQuotaRefusal(state, request);
+  if (refusal !== null) return refused(refusal);
   // The table has the handler for exactly this type of request.
   const handle = HANDLERS[request.type] as RequestHandler<ClientRequest['type']>;
   return handle(state, request, changes, atMs);

@@ -245,6 +245,8 @@ export interface VolumeSet {
   names: readonly string[];
   /** The host folders that its instances could write to. `names` then has `HOST_FOLDERS`. */
   folders?: readonly string[] | undefined;
+  /** Those of `names` that a deleted service of a Compose project has left behind. */
+  leftBy?: readonly { readonly name: string; readonly project: string }[] | undefined;
   /** Those of `names` whose deletion has begun. A part of their data may be gone. */
   deleting?: readonly string[] | undefined;
   readonly createdAtMs: number;

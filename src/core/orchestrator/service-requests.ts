@@ -14,6 +14,7 @@ import { explainMissing, missingContents, resourcesUsedBy } from './contents.ts'
 import { cancelTransfer, endLiveMove, liveMoveObstacle } from './live-move-requests.ts';
 import { findTakenPort, findUnshared } from './namespace-borders.ts';
 import { replicasOf } from './places.ts';
+import { retainVolumes, takeVolumes } from './projects.ts';
 import {
   describeTarget,
   type InstanceRecord,
@@ -50,6 +51,7 @@ export const applyService: RequestHandler<'applyService'> = (state, request, cha
       atMs,
     });
     added.replicas = replicas;
+    takeVolumes(state, name, spec);
     noteVersion(added, { declared: added.declared, cause: 'apply', atMs }, changes);
     configsChanged(spec, changes);
     changes.changedServices.add(name);
@@ -66,6 +68,7 @@ export const applyService: RequestHandler<'applyService'> = (state, request, cha
   const isSame = isEqual({ ...declared, replicas: 0 }, { ...spec, replicas: 0 });
   if (isSame && !scaled && isEqual(service.labels, labels))
     return ok({ effect: 'unchanged', name });
+  takeVolumes(state, name, spec);
   service.labels = labels;
   service.replicas = replicas;
   configsChanged(declared, changes);
@@ -110,6 +113,7 @@ export const deleteService: RequestHandler<'deleteService'> = (state, { name }, 
   if (service?.owner !== 'user') return refuseRequest('not_found', `service ${name}`);
   if (service.deleting) return ok({ effect: 'unchanged', name });
   markDeleting(service, changes);
+  retainVolumes(state, service);
   configsChanged(service.declared, changes);
   finishService(state, service.key, changes);
   return ok({ effect: 'deleted', name });

@@ -34,6 +34,7 @@ export const deleteVolume: RequestHandler<'deleteVolume'> = (state, request, cha
   for (const set of sets.value) {
     set.names = set.names.filter((one) => one !== name);
     set.deleting &&= set.deleting.filter((one) => one !== name);
+    set.leftBy &&= set.leftBy.filter((one) => one.name !== name);
     if (name === HOST_FOLDERS) set.folders = undefined;
     if (set.names.length === 0) state.volumes.remove(set);
   }

@@ -1,0 +1,23 @@
+/** The name of a Compose project, found as Docker Compose finds it. */
+import { limits } from '../../core/base/limits.ts';
+import type { ComposeContext } from './compose.ts';
+import type { ComposeFile } from './parse-compose.ts';
+import type { Place } from './place.ts';
+
+const UNNAMED = 'default';
+
+/** `COMPOSE_PROJECT_NAME`, else `name` in the file, else the name of the file's folder. */
+export function findProjectName(
+  file: ComposeFile,
+  place: Place,
+  { absolutePathOf, variables }: ComposeContext,
+): string {
+  const folder = absolutePathOf('.')?.split('/').at(-1);
+  const name = (variables.COMPOSE_PROJECT_NAME || file.name || folder || '')
+    .toLowerCase()
+    .replace(/[^a-z0-9_-]/g, '')
+    .slice(0, limits.labelValueLength);
+  if (name !== '') return name;
+  place.at('services').note(`belong to the project ${UNNAMED}: add name: NAME to the file`);
+  return UNNAMED;
+}
