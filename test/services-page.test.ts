@@ -48,7 +48,11 @@ const MINIMAL: Readonly<Record<string, object>> = {
   vm: { kernel: 'x', ports: [{ containerPort: 80, hostPort: 80 }], files: [], objects: [] },
   wasm: { module: 'x', artifacts: [{ name: 'x', path: 'x' }] },
   container: {
-    ...{ image: 'x', uses: [{ service: 'x' }], mounts: [{ source: '/a', target: '/b' }] },
+    ...{
+      image: 'x',
+      uses: [{ service: 'x' }],
+      mounts: [{ source: '/etc/localtime', target: '/b' }],
+    },
     ...{ devices: [{ source: '/dev/a' }], capabilities: {} },
   },
 };

@@ -165,7 +165,11 @@ function mountsOf(
   const contents = [...secretFolders, ...artifacts.filter((file) => !isImageArchive(file))];
   return [
     ...spec.mounts.map((mount) => ({ ...mount, source: requirePath(mount.source, 'host') })),
-    ...volumes.map(({ path, source }) => ({ source, target: path, readOnly: false })),
+    ...volumes.map(({ path, source }) => ({
+      source,
+      target: path,
+      readOnly: spec.volumes.some((one) => one.path === path && one.readOnly),
+    })),
     ...contents.map(({ path, source }) => ({
       source,
       target: path.replace(/^\/?/, '/'),

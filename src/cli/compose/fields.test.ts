@@ -154,6 +154,27 @@ describe('fields', () => {
     });
   });
 
+  it('keeps a volume read-only', () => {
+    const { spec } = web('volumes: ["data:/data:ro"]', 'volumes: { data: {} }');
+    expect(spec).toMatchObject({ volumes: [{ name: 'data', path: '/data', readOnly: true }] });
+  });
+
+  it.each(['start-first', 'stop-first'])('updates in the order %s', (order) => {
+    const { notes, spec } = web(`deploy: { update_config: { order: ${order} } }`);
+    expect(notes).toEqual([]);
+    expect(spec).toMatchObject({ update: { order } });
+  });
+
+  it('never runs two instances on a writable host folder', () => {
+    const folder = 'volumes: ["/srv/db:/data"]';
+    const { notes, spec } = web(`${folder}\ndeploy: { update_config: { order: start-first } }`);
+    expect(notes).toEqual([expect.stringContaining('the old instance stops first')]);
+    expect(spec).not.toHaveProperty('update');
+    expect(web(`${folder}\nscale: 2`).problems).toEqual([
+      expect.stringContaining('several instances cannot write to /srv/db'),
+    ]);
+  });
+
   it('has secrets and configs as files', () => {
     const { notes, problems, specs } = web(
       `secrets: [api_token, { source: key, target: /etc/web/key.pem }]
@@ -224,6 +245,10 @@ describe('what cannot be honoured', () => {
   });
 
   it.each([
+    ['volumes: ["/srv:/srv:Z"]', 'sets no SELinux labels'],
+    ['volumes: [{ type: bind, source: /a, target: /a, bind: { propagation: rshared } }]', 'later'],
+    ['volumes: [{ type: bind, source: /a, target: /a, volume: { subpath: b } }]', 'whole volume'],
+    ['deploy: { update_config: { parallelism: 2 } }', 'one after the other'],
     ['labels: [a=b]', 'services have them, but not their containers'],
     ['container_name: web_1', 'only other services find the service under this name'],
     ['logging: { driver: json-file }', 'each node keeps the output for `tendril logs`'],

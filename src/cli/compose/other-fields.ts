@@ -104,7 +104,19 @@ export const DEPLOY_FIELDS: OtherFields = {
     endpoint_mode: 'has no effect',
     labels: 'has no effect: use the labels of the service',
     rollback_config: 'has no effect: an update that fails is always rolled back',
-    update_config: 'has no effect: instances are replaced one after the other',
+  },
+};
+
+const ROLLED_BACK = 'has no effect: an update that fails is always rolled back';
+
+export const UPDATE_FIELDS: OtherFields = {
+  refused: {},
+  noted: {
+    delay: 'has no effect: the next instance is replaced when the previous one is ready',
+    failure_action: ROLLED_BACK,
+    max_failure_ratio: ROLLED_BACK,
+    monitor: ROLLED_BACK,
+    parallelism: 'has no effect: instances are replaced one after the other',
   },
 };
 
@@ -115,7 +127,7 @@ export const AMOUNT_FIELDS: OtherFields = {
 
 export const VOLUME_FIELDS: OtherFields = {
   refused: {
-    external: 'Tendril has volumes of its own: they begin empty',
+    external: 'Tendril cannot use the volumes of Docker: mount their folder instead',
     driver: ONLY_FOLDERS,
     driver_opts: ONLY_FOLDERS,
   },

@@ -12,6 +12,7 @@ import {
   type OtherFields,
   SERVICE_FIELDS,
   takenFields,
+  UPDATE_FIELDS,
   VOLUME_FIELDS,
 } from './other-fields.ts';
 import type { Place } from './place.ts';
@@ -123,6 +124,8 @@ function checkBuild(image: unknown, place: Place): void {
 function takenFromDeploy(deploy: Section, place: Place): Section {
   const at = place.at('deploy');
   const taken = takenFields(deploy, DEPLOY_FIELDS, at);
+  if (isSection(taken.update_config))
+    taken.update_config = takenFields(taken.update_config, UPDATE_FIELDS, at.at('update_config'));
   if (!isSection(taken.resources)) return taken;
   const resources = Object.entries(taken.resources).map(([name, amounts]) => [
     name,

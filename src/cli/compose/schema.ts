@@ -99,6 +99,9 @@ const deploySchema = z.strictObject({
       reservations: z.optional(amountsSchema),
     }),
   ),
+  update_config: z.optional(
+    z.strictObject({ order: z.optional(z.enum(['start-first', 'stop-first'])) }),
+  ),
   restart_policy: z.optional(
     z.strictObject({
       condition: z.optional(z.string()),

@@ -1,6 +1,8 @@
 /** The fields of a service that need nothing of the other services. */
+
 import { toName } from '../../core/base/ids.ts';
 import { escapeTemplates } from '../../core/model/templates.ts';
+import { hasState } from '../../core/model/volume.ts';
 import type { ComposeContext } from './compose.ts';
 import type { ContentsReader } from './contents.ts';
 import { hostAccessOf } from './host-access.ts';
@@ -15,6 +17,7 @@ import {
   resourcesOf,
   restartOf,
   stopGraceOf,
+  updateOf,
 } from './service-spec.ts';
 import { environmentOf } from './variables.ts';
 import { type DeclaredStorage, storageOf } from './volumes.ts';
@@ -22,6 +25,7 @@ import { type DeclaredStorage, storageOf } from './volumes.ts';
 /** A service without what depends on the others. */
 export interface Draft extends Neighbour {
   readonly spec: Readonly<Record<string, unknown>>;
+  readonly mounts: DeclaredStorage['mounts'];
   readonly volumes: DeclaredStorage['volumes'];
 }
 
@@ -63,11 +67,12 @@ export function draftOf(
     health: healthOf(service.healthcheck, place.at('healthcheck')),
     ...(architecture && { placement: { architecture: [architecture] } }),
     ...stopGraceOf(service, place),
+    ...updateOf(service, hasState(storage), place),
   };
   const texts = [
     ...[...Object.values(env), ...(command ?? []), ...(entrypoint ?? [])],
     ...[...contents.textsOf(configs), ...storage.files.map(({ text }) => text)],
   ];
-  const { volumes } = storage;
-  return { key, name: toName(key), place, service, texts, spec, volumes };
+  const { mounts, volumes } = storage;
+  return { key, name: toName(key), place, service, texts, spec, mounts, volumes };
 }

@@ -60,6 +60,17 @@ export function pullPolicyOf({ pull_policy: policy }: ComposeService, place: Pla
   return {};
 }
 
+/** `isStateful`: the service has a volume or a writable host folder. */
+export function updateOf({ deploy }: ComposeService, isStateful: boolean, place: Place): object {
+  const { order } = deploy.update_config ?? {};
+  if (order === undefined) return {};
+  if (order === 'stop-first' || !isStateful) return { update: { order } };
+  place
+    .at('deploy', 'update_config', 'order')
+    .note('has no effect: with a volume or a writable host folder, the old instance stops first');
+  return {};
+}
+
 export function replicasOf({ deploy, scale }: ComposeService, place: Place): number | 'per-node' {
   const { mode = 'replicated', replicas } = deploy;
   if (mode === 'global') return 'per-node';

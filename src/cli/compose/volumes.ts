@@ -1,5 +1,7 @@
 /** The files, mounts and volumes of a service, from `volumes`. */
+
 import { toName } from '../../core/base/ids.ts';
+import { writableFoldersOf } from '../../core/model/host-folders.ts';
 import { escapeTemplates } from '../../core/model/templates.ts';
 import { type MemoryFolder, memoryFolderOf } from './host-access.ts';
 import type { Place } from './place.ts';
@@ -16,7 +18,7 @@ export interface DeclaredStorage {
   }[];
   readonly tmpfs: MemoryFolder[];
   /** They belong to the service. */
-  readonly volumes: { readonly name: string; readonly path: string }[];
+  readonly volumes: { readonly name: string; readonly path: string; readonly readOnly?: true }[];
 }
 
 export interface VolumeContext {
@@ -27,7 +29,17 @@ export interface VolumeContext {
   readonly files: FileTexts;
 }
 
-const OPTIONS_WITHOUT_EFFECT = ['rw', 'z', 'Z', 'cached', 'delegated', 'consistent'];
+/** These change nothing in Docker on Linux either. */
+const OPTIONS_WITHOUT_EFFECT = ['rw', 'cached', 'delegated', 'consistent'];
+const SELINUX_OPTIONS = ['z', 'Z'];
+
+const DROPPED_OPTIONS: Readonly<Record<string, string>> = {
+  create_host_path: 'the folder must exist on the node',
+  nocopy: 'an empty volume gets the files of the image',
+  propagation: 'the container does not see later mounts',
+  selinux: 'Tendril sets no SELinux labels',
+  subpath: 'the container gets the whole volume',
+};
 
 export function storageOf(
   volumes: ComposeService['volumes'],
@@ -43,6 +55,7 @@ export function storageOf(
       continue;
     }
     const { read_only: readOnly, source, target, type } = long;
+    noteDroppedOptions(long, at);
     const text = isSentAlong(long) ? context.files.get(long.source) : undefined;
     if (type === 'tmpfs') storage.tmpfs.push(memoryFolderOf(target, long.tmpfs?.size, at));
     else if (type !== 'bind' && type !== 'volume') at.refuse(`the type ${type} is not supported`);
@@ -52,9 +65,21 @@ export function storageOf(
       storage.mounts.push({ source: onNode(source, at, context), target, readOnly });
     else if (!context.declared.has(source))
       at.refuse(`volume ${source} is not declared: add it to volumes at the top of the file`);
-    else storage.volumes.push({ name: toName(source), path: target });
+    else
+      storage.volumes.push({ name: toName(source), path: target, ...(readOnly && { readOnly }) });
   }
   return storage;
+}
+
+/** Explains each option that Tendril drops although it would change something in Docker. */
+function noteDroppedOptions({ bind, read_only, type, volume }: LongVolume, place: Place): void {
+  for (const [section, options] of Object.entries({ bind, volume }))
+    for (const [name, value] of Object.entries(options ?? {})) {
+      if (value === false || value === null) continue;
+      const reason = Object.hasOwn(DROPPED_OPTIONS, name) ? `: ${DROPPED_OPTIONS[name]}` : '';
+      place.at(section, name).note(`has no effect${reason}`);
+    }
+  if (type === 'tmpfs' && read_only) place.at('read_only').note('has no effect on a tmpfs');
 }
 
 /**
@@ -77,16 +102,21 @@ interface VolumeUser {
   readonly name: string;
   readonly place: Place;
   readonly spec: { readonly replicas?: unknown };
+  readonly mounts: DeclaredStorage['mounts'];
   readonly volumes: DeclaredStorage['volumes'];
 }
 
 /** Each instance has volumes of its own, but the containers of Docker Compose share them. */
 export function checkVolumes(services: readonly VolumeUser[]): void {
   const users = new Map<string, string>();
-  for (const { name: service, place, spec, volumes } of services) {
+  for (const { name: service, mounts, place, spec, volumes } of services) {
     const at = place.at('volumes');
-    if (volumes.length > 0 && typeof spec.replicas === 'number' && spec.replicas > 1)
+    const hasReplicas = typeof spec.replicas === 'number' && spec.replicas > 1;
+    const [folder] = writableFoldersOf({ mounts });
+    if (hasReplicas && volumes.length > 0)
       at.refuse('several instances cannot share a volume: use one instance');
+    else if (hasReplicas && folder !== undefined)
+      at.refuse(`several instances cannot write to ${folder}: use one instance, or add :ro`);
     for (const { name } of volumes) {
       const user = users.get(name);
       if (user !== undefined && user !== service)
@@ -104,10 +134,18 @@ function longForm(volume: string | LongVolume): LongVolume | { readonly problem:
   if (target === undefined || parts.length > 3)
     return { problem: 'expected SOURCE:TARGET or SOURCE:TARGET:ro' };
   const words = options.split(',').filter((word) => word !== '');
-  const unknown = words.find((word) => word !== 'ro' && !OPTIONS_WITHOUT_EFFECT.includes(word));
+  const known = ['ro', ...OPTIONS_WITHOUT_EFFECT, ...SELINUX_OPTIONS];
+  const unknown = words.find((word) => !known.includes(word));
   if (unknown !== undefined) return { problem: `the option ${unknown} is not supported` };
   const isPath = source !== undefined && /^[./~]/.test(source);
-  return { type: isPath ? 'bind' : 'volume', source, target, read_only: words.includes('ro') };
+  const bind = { selinux: words.some((word) => SELINUX_OPTIONS.includes(word)) };
+  return {
+    type: isPath ? 'bind' : 'volume',
+    source,
+    target,
+    read_only: words.includes('ro'),
+    bind,
+  };
 }
 
 function onNode(source: string, place: Place, { absolutePathOf }: VolumeContext): string {

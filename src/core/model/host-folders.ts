@@ -1,4 +1,5 @@
 /** Which mounts of a container hold data, and which services share that data (ADR 0056). */
+import { toAbsolutePath } from './paths.ts';
 
 /** A path on the node that may hold data. */
 export interface HostFolder {
@@ -62,7 +63,7 @@ export function hostFoldersOf(spec: SpecWithMounts): readonly HostFolder[] {
   const mounts =
     spec.mounts ?? spec.variants?.flatMap(({ mounts = [] }) => mounts as readonly Mount[]) ?? [];
   const folders = mounts
-    .map(({ readOnly, source }) => ({ path: normalise(source), isWritable: !readOnly }))
+    .map(({ readOnly, source }) => ({ path: toAbsolutePath(source), isWritable: !readOnly }))
     .filter(({ path }) => !isSystemPath(path));
   known.set(spec, folders);
   return folders;
@@ -78,9 +79,4 @@ export function sharesFolder(one: SpecWithMounts, other: SpecWithMounts): boolea
   return hostFoldersOf(one).some((a) =>
     hostFoldersOf(other).some((b) => (a.isWritable || b.isWritable) && overlaps(a.path, b.path)),
   );
-}
-
-function normalise(path: string): string {
-  const segments = path.split('/').filter((segment) => segment !== '' && segment !== '.');
-  return `/${segments.join('/')}`;
 }

@@ -13,6 +13,8 @@ const volumeSchema = z.strictObject({
   name: z.string().check(z.regex(NAME_PATTERN, `a name has ${NAME_HINT}`)),
   /** Relative to the working folder of a process; absolute in a container. */
   path: filePathSchema,
+  /** Only for containers. */
+  readOnly: z.optional(z.boolean()),
 });
 export const volumesSchema = z.array(volumeSchema).check(z.maxLength(limits.volumes));
 
@@ -62,12 +64,14 @@ export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
     issues.push({ code: 'custom', input: spec, path, message });
   if (!hasState(spec)) return issues;
   const kind = describeStateKind(spec);
-  for (const [at, { name, path }] of volumes.entries()) {
+  for (const [at, { name, path, readOnly }] of volumes.entries()) {
     const isAbsolute = path.startsWith('/');
     if (runtime === 'container' && !isAbsolute)
       refuse(['volumes', at, 'path'], 'an absolute path in the container');
     if (runtime !== 'container' && isAbsolute)
       refuse(['volumes', at, 'path'], 'a path in the working folder, without "/" at its start');
+    if (runtime !== 'container' && readOnly)
+      refuse(['volumes', at, 'readOnly'], 'only containers have read-only volumes');
     if (name === HOST_FOLDERS) refuse(['volumes', at, 'name'], 'is reserved; choose another name');
     if (volumes.findIndex((other) => other.name === name || other.path === path) < at)
       refuse(['volumes', at], 'another volume has the same name or path');
