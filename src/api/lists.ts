@@ -10,6 +10,7 @@
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import * as z from 'zod/mini';
+import { boundedString } from '../core/base/length-checks.ts';
 import { limits } from '../core/base/limits.ts';
 import type { Listing } from './access/listings.ts';
 import type { RouteContext } from './context.ts';
@@ -17,7 +18,7 @@ import { integerText } from './schemas.ts';
 
 export const pageFields = {
   limit: z.optional(integerText(limits.pageItems, 1)),
-  after: z.optional(z.string().check(z.maxLength(limits.nodePathLength))),
+  after: z.optional(boundedString(limits.nodePathLength)),
 };
 
 export const PAGES_DESCRIPTION =

@@ -7,6 +7,7 @@
  */
 import * as z from 'zod/mini';
 import { ID_PATTERN, ID_SOURCE, NAME_HINT, NAME_PATTERN } from '../core/base/ids.ts';
+import { boundedString, maxItems } from '../core/base/length-checks.ts';
 import { limits } from '../core/base/limits.ts';
 import { FULL_NAME_SOURCE, NAMESPACE_SOURCE } from '../core/base/namespaces.ts';
 import { addressBytes } from '../core/base/networks.ts';
@@ -148,7 +149,7 @@ export const wakeServiceBodySchema = z.strictObject({
   near: z.nullable(positionSchema),
 });
 export const applyBodySchema = z.strictObject({
-  resources: z.array(z.unknown()).check(z.maxLength(limits.manifestDocuments)),
+  resources: z.array(z.unknown()).check(maxItems(limits.manifestDocuments)),
 });
 export const applyQuerySchema = z.strictObject({ dryRun: z.optional(flag) });
 export const migrateBodySchema = z.strictObject({
@@ -169,12 +170,12 @@ export const runSchema = z.strictObject({
   name: fullNameSchema,
   spec: z.optional(taskSpecSchema.check(checkSelect, checkProgram)),
   /** Of the declared task. */
-  parameters: z.optional(z.record(z.string(), z.string().check(z.maxLength(limits.envValueBytes)))),
+  parameters: z.optional(z.record(z.string(), boundedString(limits.envValueBytes))),
 });
 /** A run as a client may write it. */
 export type RunSubmission = z.input<typeof runSchema>;
 export const submitRunsBodySchema = z.strictObject({
-  runs: z.array(runSchema).check(z.minLength(1), z.maxLength(limits.taskSubmissions)),
+  runs: z.array(runSchema).check(z.minLength(1), maxItems(limits.taskSubmissions)),
 });
 export const blobParamsSchema = z.strictObject({ sha256: hashSchema });
 export const blobQuerySchema = z.strictObject({
@@ -183,7 +184,7 @@ export const blobQuerySchema = z.strictObject({
 });
 /** A voter copies what one request names. */
 export const blobsBodySchema = z.strictObject({
-  blobs: z.array(blobReferenceSchema).check(z.maxLength(limits.objectsPerRequest)),
+  blobs: z.array(blobReferenceSchema).check(maxItems(limits.objectsPerRequest)),
 });
 export const blobProgressSchema = z.strictObject({ received: z.int() });
 export const emptySchema = z.strictObject({});
@@ -211,7 +212,7 @@ export const instanceObjectParamsSchema = z.strictObject({
 });
 export const instanceObjectBodySchema = z.omit(objectValueSchema, { key: true, sharedWith: true });
 export const setObjectsBodySchema = z.strictObject({
-  objects: z.array(objectValueSchema).check(z.minLength(1), z.maxLength(limits.objectsPerRequest)),
+  objects: z.array(objectValueSchema).check(z.minLength(1), maxItems(limits.objectsPerRequest)),
 });
 
 export const runsQuerySchema = z.strictObject({
@@ -229,9 +230,9 @@ export const nodesQuerySchema = z.strictObject({
 });
 export const poolQuerySchema = z.strictObject({
   /** For example `os=linux,memory>=2GB`. */
-  selector: z._default(z.string().check(z.maxLength(limits.selectorLength)), ''),
+  selector: z._default(boundedString(limits.selectorLength), ''),
   /** LATITUDE,LONGITUDE: the nearest nodes come first. */
-  near: z.optional(z.string().check(z.maxLength(64))),
+  near: z.optional(boundedString(64)),
   /** Only nodes with as many labels as the selector has conditions. */
   exact: z.optional(flag),
   limit: z.optional(integerText(limits.children)),

@@ -108,7 +108,7 @@ function programWithFlags(shell: Shell): Command {
       getErrHasColors: () => false,
       outputError: (text, write) => {
         const advice = optionElsewhere(text);
-        write(text.replace(/\n+$/, advice === undefined ? '\n' : `\n  ${advice}\n`));
+        write(`${text.trimEnd()}\n${advice === undefined ? '' : `  ${advice}\n`}`);
       },
     })
     .exitOverride()

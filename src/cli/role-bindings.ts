@@ -1,6 +1,8 @@
 /** Gives a role to one user and takes it away, by changing role bindings. */
+
 import { describeBinding } from '../core/access/describe-binding.ts';
 import { isEqual } from '../core/base/equal.ts';
+import { trimHyphens } from '../core/base/ids.ts';
 import { roleBindingKind } from '../core/kinds/role-binding/kind.ts';
 import type { RoleBindingSpec } from '../core/kinds/role-binding/schema.ts';
 import { CodedError } from '../core/model/errors.ts';
@@ -24,7 +26,7 @@ export async function grantRole(
   const bindings = await users.bindings();
   if (bindings.some(({ spec }) => spec.users.includes(user) && isSame(spec, wanted))) return false;
   for (const path of wanted.clusters) await checkCluster(client, path);
-  const base = `${user}-${wanted.role}`.slice(0, NAME_LENGTH).replace(/-+$/, '');
+  const base = trimHyphens(`${user}-${wanted.role}`.slice(0, NAME_LENGTH));
   const taken = new Set(bindings.map(({ name }) => name));
   let name = base;
   for (let number = 2; taken.has(name); number++) name = `${base}-${number}`;

@@ -49,7 +49,7 @@ export async function servePageFile(
   const name = asset ?? 'index.html';
   const type = TYPES[extname(name)];
   if (type === undefined) return false;
-  const accepted = (request.headers['accept-encoding'] ?? '').split(/\s*,\s*/);
+  const accepted = (request.headers['accept-encoding'] ?? '').split(',').map((name) => name.trim());
   const encoding = ENCODINGS.find((known) => accepted.includes(known.name));
   const location = new URL(`../web/${name}${encoding?.suffix ?? ''}`, import.meta.url);
   const file = await open(location).catch(() => null);

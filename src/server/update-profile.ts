@@ -1,8 +1,9 @@
 /** Determines the settings of a node from the stored ones and the given options. */
+
 import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
-import { isName } from '../core/base/ids.ts';
+import { isName, trimHyphens } from '../core/base/ids.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { LeadershipMode, ReplicaRole } from '../core/model/replicas.ts';
 import type { PlacementPolicyName, Position } from '../core/model/service.ts';
@@ -244,9 +245,6 @@ async function readToken(file: string, hasJoined: boolean): Promise<string | und
 /** The name of the machine, as far as it is valid as a node's name. */
 function defaultName(): string {
   const host = hostname().toLowerCase().split('.', 1)[0] ?? '';
-  const name = host
-    .replace(/[^a-z0-9-]/g, '-')
-    .replace(/^-+|-+$/g, '')
-    .slice(0, 63);
+  const name = trimHyphens(host.replace(/[^a-z0-9-]/g, '-')).slice(0, 63);
   return isName(name) ? name : 'node';
 }

@@ -108,3 +108,8 @@ test('every limit limits something', () => {
     ),
   ).toEqual([]);
 });
+
+test('length limits come from boundedString and maxItems, which end the validation', () => {
+  const plain = shipped.filter(({ code }) => /\bz\.(maxLength|length)\(/.test(code));
+  expect(plain.map(({ path }) => path)).toEqual(['src/core/base/length-checks.ts']);
+});

@@ -27,16 +27,24 @@ export const CONTAINER_GONE: RuntimeExit = { exitCode: null, reason: 'its contai
 
 /** The engine passes on the messages of runc and crun, which have no error codes. */
 export function startRefusal(message: string): CodedError {
-  if (/executable file .*not found|exec: "[^"]*": stat .*no such file or directory/i.test(message))
-    return new CodedError('command_not_found', message);
+  if (isMissingProgram(message)) return new CodedError('command_not_found', message);
   if (/port is already allocated|address already in use/i.test(message))
     // The words before that name an endpoint, whose id differs with each attempt.
     return new CodedError('port_in_use', message.replace(/^.*\([0-9a-f]{64}\): /, ''));
   // Docker looks for devices at the start, Podman when it creates the container.
-  const device = /custom device "([^"]+)": (.+)|stat (\/dev\/.+?): (no such file.*)/.exec(message);
+  const device =
+    /custom device "([^"]+)": (.+)/.exec(message) ??
+    /stat (\/dev\/\S+): (no such file.*)/.exec(message);
   if (device) {
-    const [path, problem] = device.slice(1).filter((part) => part !== undefined);
+    const [path, problem] = device.slice(1);
     return new CodedError('node_unsuitable', `device ${path}: ${problem}`);
   }
   return new CodedError('runtime_failed', message);
+}
+
+function isMissingProgram(message: string): boolean {
+  const has = (...phrases: string[]) => phrases.every((one) => message.toLowerCase().includes(one));
+  return (
+    has('executable file ', 'not found') || has('exec: "', '": stat ', 'no such file or directory')
+  );
 }

@@ -3,9 +3,11 @@
  * checked before the engine copies a file. A link on the way is refused, because it could lead
  * anywhere.
  */
+
 import { accessSync, lstatSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
+import { readField } from '../../formats/proc-fields.ts';
 import { segmentsOf, type TarEntry, type TarHeader } from '../../formats/tar.ts';
 
 const [READ, WRITE, ENTER] = [4, 2, 1];
@@ -20,8 +22,7 @@ export class ContainerUser {
 
   private constructor(pid: number) {
     const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-    const numbersOf = (name: string) =>
-      (new RegExp(`^${name}:(.*)$`, 'm').exec(status)?.[1]?.match(/\d+/g) ?? []).map(Number);
+    const numbersOf = (name: string) => (readField(status, name)?.match(/\d+/g) ?? []).map(Number);
     this.#root = `/proc/${pid}/root`;
     this.#uid = numbersOf('Uid')[0] ?? -1;
     this.#groups = [...numbersOf('Gid'), ...numbersOf('Groups')];

@@ -32,7 +32,8 @@ export interface ImageTransfersComponents {
 }
 
 /** The engine passes on the messages of registries, without their error codes. */
-const LOGIN_REFUSED = /unauthorized|authentication required|access.* denied|denied:|no basic auth/i;
+const LOGIN_REFUSED =
+  /unauthorized|authentication required|access(?: to the resource is)? denied|denied:|no basic auth/i;
 const IMAGE_UNKNOWN =
   /manifest unknown|not found|name unknown|no matching manifest|no image found/i;
 /** Most 64-bit machines also run these programs of 32 bits. */

@@ -6,6 +6,7 @@
  */
 import * as z from 'zod/mini';
 import type { Addresses } from '../../core/base/addresses.ts';
+import { boundedString } from '../../core/base/length-checks.ts';
 import { type DownMessage, downMessageSchema, type UpMessage } from '../../core/model/messages.ts';
 import type { Uplink, UplinkListener } from '../../ports/uplink.ts';
 import { BrokerLink, type BrokerLinkComponents } from './broker-link.ts';
@@ -34,7 +35,7 @@ export interface MqttUplinkOptions {
  * What an orchestrator publishes about itself on an external broker: a new id after each
  * connection, null when it has gone.
  */
-export const presenceSchema = z.object({ parent: z.nullable(z.string().check(z.maxLength(64))) });
+export const presenceSchema = z.object({ parent: z.nullable(boundedString(64)) });
 
 export class MqttUplink implements Uplink {
   readonly counters: UplinkCounters = newCounters();

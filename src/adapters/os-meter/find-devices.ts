@@ -1,6 +1,8 @@
 /** Finds GPUs, cameras, serial ports and USB sticks in /sys and /proc, as udev does (sysfs(5)). */
+
 import { closeSync, constants, existsSync, openSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { readField } from '../../formats/proc-fields.ts';
 import type { Device } from '../../ports/devices.ts';
 import { namesIn, targetOf, textOf } from './system-files.ts';
 
@@ -13,7 +15,7 @@ function findGpus(root: string): Device[] {
   const nvidia = join(root, 'proc/driver/nvidia/gpus');
   const ofNvidia = namesIn(nvidia).map((address) => {
     const information = textOf(join(nvidia, address, 'information'));
-    const field = (name: string) => new RegExp(`^${name}:\\s*(.*)$`, 'm').exec(information)?.[1];
+    const field = (name: string) => readField(information, name);
     const path = join(root, `dev/nvidia${field('Device Minor')}`);
     const model = field('Model') ?? '';
     return { kind: 'gpu', path, files: [path], model, nvidiaId: field('GPU UUID') };

@@ -1,5 +1,6 @@
 /** A file with the load of the machine, for experiments (VineIO, section 4.1.2). */
 import * as z from 'zod/mini';
+import { boundedString } from '../../core/base/length-checks.ts';
 import { refused } from '../../core/base/result.ts';
 import { validate } from '../../core/model/validation.ts';
 import type { Logger } from '../../ports/logger.ts';
@@ -12,7 +13,7 @@ const schema = z.strictObject({
   memory: z.exactOptional(share),
   disk: z.exactOptional(share),
   gpu: z.exactOptional(share),
-  architecture: z.exactOptional(z.string().check(z.minLength(1), z.maxLength(32))),
+  architecture: z.exactOptional(boundedString(32).check(z.minLength(1))),
 });
 
 export class LoadFile extends ChangingFile<z.output<typeof schema>> {

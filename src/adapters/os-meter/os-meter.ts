@@ -2,12 +2,14 @@
  * Measures the machine with /proc and statfs. One sample of the load takes a few microseconds, so
  * every report can contain it.
  */
+
 import { readFileSync, statfsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { availableParallelism, hostname, loadavg, totalmem } from 'node:os';
 import { LOAD_MAX_PERCENT, type NodeUse } from '../../core/model/node-use.ts';
 import type { ResourceUse } from '../../core/model/self-organising.ts';
 import type { Position } from '../../core/model/service.ts';
+import { readField } from '../../formats/proc-fields.ts';
 import type { MachineInventory, Meter } from '../../ports/meter.ts';
 import { findGpu } from './find-gpu.ts';
 import type { GpuMeter } from './gpu-meter.ts';
@@ -162,8 +164,7 @@ export function loadBetween(before: CpuTimes, after: CpuTimes): number {
  * MemAvailable); 0 if the kernel does not report it.
  */
 export function memoryUseIn(meminfo: string): number {
-  const amount = (name: string) =>
-    Number(new RegExp(`^${name}: +(\\d+) kB$`, 'm').exec(meminfo)?.[1] ?? Number.NaN);
+  const amount = (name: string) => Number.parseInt(readField(meminfo, name) ?? '', 10);
   const use = 1 - amount('MemAvailable') / amount('MemTotal');
   return Number.isFinite(use) ? Math.min(1, Math.max(0, use)) : 0;
 }

@@ -15,6 +15,7 @@ import { unreachable } from '../../core/base/assert.ts';
 import { ByteReader } from '../../core/base/byte-reader.ts';
 import { ByteWriter, INTEGER_BYTES_MAX } from '../../core/base/byte-writer.ts';
 import { isName } from '../../core/base/ids.ts';
+import { boundedString, maxItems } from '../../core/base/length-checks.ts';
 import { limits } from '../../core/base/limits.ts';
 import { REPLICA_ROLES } from '../../core/model/replicas.ts';
 import {
@@ -62,12 +63,12 @@ const membershipSchema = z
     z.strictObject({
       id: z.string().check(z.refine(isReplicaId)),
       name: z.string().check(z.refine(isName)),
-      url: z.string().check(z.maxLength(300), z.regex(/^https:\/\/[^\s/]+$/)),
+      url: boundedString(300).check(z.regex(/^https:\/\/[^\s/]+$/)),
       role: z.enum(REPLICA_ROLES),
     }),
   )
   .check(
-    z.maxLength(REPLICAS_MAX),
+    maxItems(REPLICAS_MAX),
     z.refine(
       (list) => list.every(({ id }, at) => at === 0 || id > (list[at - 1]?.id ?? '')),
       'sorted by id',

@@ -19,7 +19,7 @@ export interface Connection {
  * because a string for each line would take several times as long.
  */
 const LINES =
-  /^(?:[A-Z][\w-]* +)?\d+ +\d+ +\S+:(\d+) +\[?(?:::ffff:(?=\d+\.))?([^\s\]%]+)\S*:(\d+)\s(?:.*? rtt:([\d.e+-]+)\/)?(?:.*? bytes_acked:(\d+))?/gm;
+  /^(?:[A-Z][\w-]* +)?\d+ +\d+ +\S+:(\d+) +\[?(?:::ffff:(?=\d+\.))?([^\s\]%]+)(?:[\]%]\S*)?:(\d+)\s(?:.*? rtt:([\d.e+-]+)\/)?(?:.*? bytes_acked:(\d+))?/gm;
 
 /** Other lines, for example of sockets that have listened, are left out. */
 export function readConnections(text: string): readonly Connection[] {

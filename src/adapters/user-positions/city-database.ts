@@ -13,7 +13,7 @@ export class CityDatabase implements UserPositions {
   }
 
   positionOf(network: string): Position | null {
-    const address = network.replace(/\/.*$/, '');
+    const address = network.replace(/\/.*/, '');
     const bytes = addressBytes(address);
     // A database of IPv4 addresses would answer with the position of another network.
     const isCovered = bytes?.length === 4 || this.#reader.metadata.ipVersion === 6;

@@ -49,7 +49,7 @@ export class NetworkTable implements UserPositions {
   }
 
   positionOf(network: string): Position | null {
-    const bytes = addressBytes(network.replace(/\/.*$/, ''));
+    const bytes = addressBytes(network.replace(/\/.*/, ''));
     if (bytes === null) return null;
     for (const bits of this.#lengths[familyOf(bytes)]) {
       const position = this.#positions.get(keyOf(bytes, bits));

@@ -1,5 +1,6 @@
 /** The audit trail, and the check of its hashes. */
 import * as z from 'zod/mini';
+import { boundedString } from '../../core/base/length-checks.ts';
 import { limits } from '../../core/base/limits.ts';
 import { auditRecordSchema, auditVerdictSchema } from '../../core/model/audit.ts';
 import type { Api, RouteContext } from '../context.ts';
@@ -11,7 +12,7 @@ const config = { permission: 'audit.read' } as const;
 /** By default. */
 const LISTED = 50;
 
-const text = z.optional(z.string().check(z.maxLength(limits.auditTextLength)));
+const text = z.optional(boundedString(limits.auditTextLength));
 const auditQuerySchema = z.strictObject({
   limit: z.optional(integerText(limits.auditPage)),
   after: z.optional(integerText(Number.MAX_SAFE_INTEGER)),

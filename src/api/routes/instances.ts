@@ -1,5 +1,6 @@
 /** Instances and their output. */
 import * as z from 'zod/mini';
+import { boundedString } from '../../core/base/length-checks.ts';
 import { namespaceOfId } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { namespaceNameSchema } from '../../core/model/names.ts';
@@ -35,7 +36,7 @@ const logsQuerySchema = z.strictObject({
   timestamps: z.optional(flag),
   previous: z.optional(flag),
   /** Of an ended task: the path to its node. */
-  node: z.optional(z.string().check(z.maxLength(1024))),
+  node: z.optional(boundedString(1024)),
 });
 
 export function instanceRoutes(api: Api, context: RouteContext): void {

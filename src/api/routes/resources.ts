@@ -1,6 +1,7 @@
 /** The routes of all kinds of resources: list, get, put and delete. */
 
 import * as z from 'zod/mini';
+import { boundedString } from '../../core/base/length-checks.ts';
 import { limits } from '../../core/base/limits.ts';
 import { namespaceOf } from '../../core/base/namespaces.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
@@ -21,7 +22,7 @@ const listQuerySchema = z.strictObject({
 });
 
 const deleteQuerySchema = z.strictObject({
-  project: z.optional(z.string().check(z.maxLength(limits.labelValueLength))),
+  project: z.optional(boundedString(limits.labelValueLength)),
 });
 
 export function resourceRoutes(api: Api, context: RouteContext): void {

@@ -89,7 +89,7 @@ function filesOf(
 
 /** `node=shop/n1`, as in `get nodes`, is the node n1 of the cluster shop. */
 function labels(written: string): string {
-  const text = written.replace(/\bnode=([^,/]+)\/([^,/]+)/g, 'cluster=$1,node=$2');
+  const text = written.replace(/\bnode=([^,/=]+)\/([^,/]+)/g, 'cluster=$1,node=$2');
   selectorOption(text);
   return text;
 }

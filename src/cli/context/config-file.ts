@@ -9,6 +9,7 @@ import { mkdir, open, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../../core/base/length-checks.ts';
 import { limits } from '../../core/base/limits.ts';
 import { NAMESPACE_HINT, NAMESPACE_PATTERN } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -17,37 +18,35 @@ import { validate } from '../../core/model/validation.ts';
 import { CLUSTER_PATH_HINT, isClusterPath } from './cluster-path.ts';
 
 /** `https://host:port`. */
-const serverSchema = z
-  .string()
-  .check(z.regex(/^https:\/\//, 'expected https://HOST:PORT'), z.maxLength(limits.addressLength));
+const serverSchema = boundedString(limits.addressLength).check(
+  z.regex(/^https:\/\//, 'expected https://HOST:PORT'),
+);
 
 export const CONTEXT_NAME_LENGTH = 128;
 
 const contextSchema = z.strictObject({
-  name: z.string().check(z.minLength(1), z.maxLength(CONTEXT_NAME_LENGTH)),
+  name: boundedString(CONTEXT_NAME_LENGTH).check(z.minLength(1)),
   /** The first address that the user or `tendril up` gave. */
   server: serverSchema,
   /** Addresses of the replicas; the one that answered last is the first. Commands update it. */
   servers: z.optional(
-    z.array(serverSchema).check(z.minLength(1), z.maxLength(limits.orchestratorAddresses + 1)),
+    z.array(serverSchema).check(z.minLength(1), maxItems(limits.orchestratorAddresses + 1)),
   ),
   /** The server forwards the commands to this cluster. */
   cluster: z.optional(z.string().check(z.refine(isClusterPath, CLUSTER_PATH_HINT))),
   /** For commands without `--namespace`. */
   namespace: z.optional(z.string().check(z.regex(NAMESPACE_PATTERN, NAMESPACE_HINT))),
-  token: z.string().check(z.maxLength(limits.oidcTokenLength)),
+  token: boundedString(limits.oidcTokenLength),
   /** After `tendril login`: `token` is an ID token, which this provider renews. */
   login: z.optional(z.extend(oidcClientSchema, { refreshToken: z.optional(z.string()) })),
   /** The CA that issued the certificate of the server. */
-  caPem: z
-    .string()
-    .check(z.startsWith('-----BEGIN CERTIFICATE-----'), z.maxLength(limits.pemBytes)),
+  caPem: boundedString(limits.pemBytes).check(z.startsWith('-----BEGIN CERTIFICATE-----')),
 });
 export type Context = z.output<typeof contextSchema>;
 
 const configSchema = z.strictObject({
   currentContext: z._default(z.string(), ''),
-  contexts: z._default(z.array(contextSchema).check(z.maxLength(256)), []),
+  contexts: z._default(z.array(contextSchema).check(maxItems(256)), []),
 });
 export type ConfigFile = z.output<typeof configSchema>;
 

@@ -4,6 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod/mini';
+import { boundedString } from '../../core/base/length-checks.ts';
 import { limits } from '../../core/base/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -35,7 +36,7 @@ const deviceCodeSchema = z.object({
   verification_uri_complete: z.optional(providerUrlSchema),
   interval: z._default(z.number().check(z.minimum(1), z.maximum(60)), POLL_S),
 });
-const token = z.string().check(z.maxLength(limits.oidcTokenLength));
+const token = boundedString(limits.oidcTokenLength);
 const tokensSchema = z.object({ id_token: token, refresh_token: z.optional(token) });
 const tokenAnswerSchema = z.union([refusalSchema, tokensSchema], 'expected an id_token');
 

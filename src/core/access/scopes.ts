@@ -80,5 +80,8 @@ export function isSystemEvent({ subject }: { readonly subject: string }): boolea
 /** `target`: an instance or a service, as a user writes it for `exec`. */
 export function namespaceOfTarget(target: string): string {
   const name = target.replace(/^(?:instance|service)\//, '').replace(OF_PARENT, '');
-  return name.includes('_') ? namespaceOfId(name) : namespaceOf(name.replace(/(?:\.\d+)+$/, ''));
+  if (name.includes('_')) return namespaceOfId(name);
+  const parts = name.split('.');
+  while (parts.length > 1 && /^\d+$/.test(parts.at(-1) ?? '')) parts.pop();
+  return namespaceOf(parts.join('.'));
 }

@@ -13,7 +13,7 @@ export const DURATION_PATTERN = /^(\d+(\.\d+)?(ms|s|m|h|d))+$/;
 export function parseDurationMs(text: string): number | null {
   if (!DURATION_PATTERN.test(text)) return null;
   let totalMs = 0;
-  for (const [, amount, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d)/g))
+  for (const [, amount, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d)/gy))
     totalMs += Number(amount) * (UNIT_MS[unit as string] as number);
   return Math.round(totalMs);
 }

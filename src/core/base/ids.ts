@@ -20,11 +20,20 @@ export function isName(text: string): boolean {
 
 /** Makes a valid name (RFC 1123 label): `image_detection` becomes `image-detection`. */
 export function toName(text: string): string {
-  return text
-    .toLowerCase()
-    .replace(/[^a-z0-9]+/g, '-')
-    .slice(0, 63)
-    .replace(/^-+|-+$/g, '');
+  return trimHyphens(
+    text
+      .toLowerCase()
+      .replace(/[^a-z0-9]+/g, '-')
+      .slice(0, 63),
+  );
+}
+
+/** Removes the hyphens at both ends, where a name cannot have them. */
+export function trimHyphens(text: string): string {
+  let [start, end] = [0, text.length];
+  while (text[start] === '-') start += 1;
+  while (end > start && text[end - 1] === '-') end -= 1;
+  return text.slice(start, end);
 }
 
 /** How many levels above its orchestrator the service was declared. Each adds a part to the id. */

@@ -45,7 +45,9 @@ export function addressText(bytes: ArrayLike<number>): string {
   const text = groups.join(':');
   if (text.startsWith('0:0:0:0:0:ffff:')) return addressText(Array.from(bytes).slice(12));
   const zeros = (text.match(/\b0(?::0)+\b/g) ?? []).reduce(longerText, '');
-  return zeros === '' ? text : text.replace(new RegExp(`(?:^|:)${zeros}(?::|$)`), '::');
+  if (zeros === '') return text;
+  const [before = '', ...after] = `:${text}:`.split(`:${zeros}:`);
+  return `${before.slice(1)}::${after.join(`:${zeros}:`).slice(0, -1)}`;
 }
 
 function longerText(a: string, b: string): string {
@@ -60,7 +62,7 @@ function ipv4Bytes(text: string): readonly number[] | null {
 }
 
 function ipv6Bytes(text: string): readonly number[] | null {
-  const [head = '', tail, ...rest] = text.replace(/%.*$/, '').split('::');
+  const [head = '', tail, ...rest] = text.replace(/%.*/s, '').split('::');
   if (rest.length > 0) return null;
   const before = groupsOf(head);
   const after = tail === undefined ? [] : groupsOf(tail);

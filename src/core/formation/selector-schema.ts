@@ -1,9 +1,10 @@
 /** Refuses wrong selectors in manifests and requests, with the place of the mistake. */
-import * as z from 'zod/mini';
+import type * as z from 'zod/mini';
+import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { parseSelector } from './selector.ts';
 
-export const selectorSchema = z.string().check(z.maxLength(limits.selectorLength), (context) => {
+export const selectorSchema = boundedString(limits.selectorLength).check((context) => {
   const selector = parseSelector(context.value);
   if (selector.ok) return;
   context.issues.push({ code: 'custom', message: selector.error, input: context.value });

@@ -31,7 +31,7 @@ interface Condition {
 export type Selector = readonly Condition[];
 
 const PRESENCE = /^(!?)\s*([^\s=!<>:,()]+)$/;
-const COMPARISON = /^([^\s=!<>:,()]+)\s*(==?|!=|<=?|>=?|:)\s*([^=!<>,()]*)$/;
+const COMPARISON = /^([^\s=!<>:,()]+)\s*(==?|!=|<=?|>=?|:)([^=!<>,()]*)$/;
 const SET = /^([^\s=!<>:,()]+)\s+(in|notin)\s*\(([^()]*)\)$/;
 
 /** The error says where the selector is wrong, and what is expected there. */
@@ -56,7 +56,8 @@ function parseCondition(text: string): Condition | null {
     const isPresent = not === '';
     return { text, key: name, isMetBy: () => isPresent, isMetWithout: !isPresent };
   }
-  const [, key, sign = '', value] = COMPARISON.exec(text) ?? [];
+  const [, key, sign = '', rest] = COMPARISON.exec(text) ?? [];
+  const value = rest?.trimStart();
   if (key !== undefined && value !== undefined) {
     if (/^[=!]/.test(sign)) return isOneOf(text, key, [value], sign !== '!=');
     const compare = must(COMPARISONS[sign], sign);

@@ -1,7 +1,8 @@
 /** What two nodes compare before a virtual machine moves from one to the other (ADR 0038). */
 import * as z from 'zod/mini';
+import { boundedString } from '../base/length-checks.ts';
 
-const fact = z.string().check(z.maxLength(128));
+const fact = boundedString(128);
 
 export const machineFactsSchema = z.object({
   architecture: fact,

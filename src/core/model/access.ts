@@ -3,10 +3,11 @@
  * contains the permissions of its role, so a role of the same name in a cluster cannot change it.
  */
 import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 
-const text = z.string().check(z.maxLength(limits.bindingNameLength));
-const names = z.array(text).check(z.maxLength(limits.bindingNames));
+const text = boundedString(limits.bindingNameLength);
+const names = z.array(text).check(maxItems(limits.bindingNames));
 /** How many levels above the holder of the entry it was declared. */
 const level = z.int().check(z.minimum(0));
 

@@ -4,6 +4,7 @@
  */
 
 import * as z from 'zod/mini';
+import { maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { parseJson } from '../base/parse-json.ts';
 import { CodedError } from './errors.ts';
@@ -46,7 +47,7 @@ const folderSchema = z.object({
         bytes: blobBytesSchema,
       }),
     )
-    .check(z.maxLength(limits.artifactFiles)),
+    .check(maxItems(limits.artifactFiles)),
 });
 export type FolderFile = z.output<typeof folderSchema>['files'][number];
 

@@ -4,18 +4,16 @@
  */
 import * as z from 'zod/mini';
 import { toName } from '../base/ids.ts';
+import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { durationSchema } from './fields.ts';
 import { labelsSchema } from './labels.ts';
 import { API_VERSION } from './service.ts';
 
-const text = z
-  .string()
-  .check(
-    z.minLength(1),
-    z.maxLength(limits.labelValueLength),
-    z.regex(/[A-Za-z0-9]/, 'a name has at least one letter or digit'),
-  );
+const text = boundedString(limits.labelValueLength).check(
+  z.minLength(1),
+  z.regex(/[A-Za-z0-9]/, 'a name has at least one letter or digit'),
+);
 const selector = z.optional(z.strictObject({ labels: labelsSchema }));
 const machine = z.nullable(z.strictObject({ name: z.optional(text), selector }));
 

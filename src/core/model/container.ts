@@ -1,7 +1,7 @@
 /** The fields of a spec that only containers have, and their rules (docs/containers.md). */
 
 import * as z from 'zod/mini';
-import { boundedString } from '../base/bounded-string.ts';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { forManifests } from './compatibility.ts';
 import { memorySchema } from './fields.ts';
@@ -43,7 +43,7 @@ const tmpfsSchema = z.strictObject({ path: pathInContainer, size: z.optional(mem
 const capabilityList = z._default(
   z
     .array(z.string().check(z.regex(/^[A-Z_]{1,32}$/, 'a capability such as NET_ADMIN, or ALL')))
-    .check(z.maxLength(limits.capabilities)),
+    .check(maxItems(limits.capabilities)),
   [],
 );
 
@@ -52,10 +52,10 @@ const capabilityList = z._default(
  * defaults, and an older replica refuses fields that it does not know.
  */
 export const hostAccessFields = {
-  mounts: z._default(z.array(mountSchema).check(z.maxLength(limits.mounts)), []),
-  devices: z.optional(z.array(deviceSchema).check(z.maxLength(limits.mounts))),
+  mounts: z._default(z.array(mountSchema).check(maxItems(limits.mounts)), []),
+  devices: z.optional(z.array(deviceSchema).check(maxItems(limits.mounts))),
   /** Folders in memory, which are empty at each start. */
-  tmpfs: z.optional(z.array(tmpfsSchema).check(z.maxLength(limits.mounts))),
+  tmpfs: z.optional(z.array(tmpfsSchema).check(maxItems(limits.mounts))),
   /** Changes to the default capabilities of the engine. */
   capabilities: z.optional(z.strictObject({ add: capabilityList, drop: capabilityList })),
   /** The container has the network of its node, as a process does. */

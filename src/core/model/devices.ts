@@ -1,5 +1,6 @@
 /** Devices as resources: how specs ask for them, and how nodes report them (docs/devices.md). */
 import * as z from 'zod/mini';
+import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 
 /** Nodes find these by themselves. Operators name others with `tendril up --device`. */
@@ -27,7 +28,7 @@ export function deviceCountsSchema(most: number) {
 export type DeviceCounts = Readonly<Record<string, number>>;
 
 export const DEVICE_TEXT_LENGTH = 256;
-const text = z.string().check(z.maxLength(DEVICE_TEXT_LENGTH), z.regex(/^\P{Cc}*$/u));
+const text = boundedString(DEVICE_TEXT_LENGTH).check(z.regex(/^\P{Cc}*$/u));
 
 /** One device of a node. */
 export const deviceReportSchema = z.strictObject({

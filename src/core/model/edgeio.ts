@@ -5,6 +5,7 @@
  */
 import * as z from 'zod/mini';
 import { NAME_PATTERN, toName } from '../base/ids.ts';
+import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { API_VERSION, type ServiceManifest } from './service.ts';
 
@@ -12,15 +13,16 @@ export const EDGEIO_API_VERSION = 'v0.1';
 /** The label with the original name of the job, which may not be valid as a service's name. */
 const EDGEIO_NAME_LABEL = 'edgeio/job-name';
 
-const text = z.string().check(z.minLength(1), z.maxLength(limits.labelValueLength));
+const text = boundedString(limits.labelValueLength).check(z.minLength(1));
 
 export const edgeIoFileSchema = z
   .strictObject({
     api_version: z.literal(EDGEIO_API_VERSION, `expected ${EDGEIO_API_VERSION}`),
     job_name: text.check(z.regex(/[A-Za-z0-9]/, 'a name has at least one letter or digit')),
-    image: z
-      .string()
-      .check(z.minLength(1), z.maxLength(512), z.regex(/^[^\s]+$/, 'an image name has no spaces')),
+    image: boundedString(512).check(
+      z.minLength(1),
+      z.regex(/^[^\s]+$/, 'an image name has no spaces'),
+    ),
     image_runtime: z.enum(['docker', 'unikernel'], 'expected docker or unikernel'),
     requirements: z.optional(
       z.strictObject({
@@ -32,7 +34,7 @@ export const edgeIoFileSchema = z
         ),
       }),
     ),
-    cluster_location: z.optional(z.string().check(z.minLength(1), z.maxLength(128))),
+    cluster_location: z.optional(boundedString(128).check(z.minLength(1))),
     worker_node: z.optional(
       text.check(z.regex(/[A-Za-z0-9]/, 'a name has at least one letter or digit')),
     ),

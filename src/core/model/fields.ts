@@ -2,6 +2,7 @@
 
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../base/duration.ts';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { BYTES_PATTERN, CORES_PATTERN, parseBytes, parseCores } from '../base/quantity.ts';
 import { pathSchema } from './paths.ts';
@@ -69,8 +70,8 @@ export const memorySchema = quantity(
 
 /** A program and its arguments. */
 export const words = z
-  .array(z.string().check(z.maxLength(limits.commandWordBytes)))
-  .check(z.maxLength(limits.commandWords));
+  .array(boundedString(limits.commandWordBytes))
+  .check(maxItems(limits.commandWords));
 
 /** Where an instance or a task gets a file. */
 export const filePathSchema = pathSchema('file', 1024);

@@ -5,6 +5,7 @@
  */
 import * as z from 'zod/mini';
 import { ADDRESS_PATTERN } from '../base/addresses.ts';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { tolerant } from './compatibility.ts';
 import { labelsSchema } from './labels.ts';
@@ -28,7 +29,7 @@ const memberSchema = z.strictObject({
 });
 export type FormationMember = z.output<typeof memberSchema>;
 
-const urlSchema = z.string().check(z.maxLength(limits.addressLength), z.regex(ADDRESS_PATTERN));
+const urlSchema = boundedString(limits.addressLength).check(z.regex(ADDRESS_PATTERN));
 
 /** Where members join the cluster. */
 const meetingPointSchema = z.strictObject({
@@ -55,7 +56,7 @@ export const formationSchema = z.strictObject({
   /** How long the cluster remembers the use of its nodes. */
   retention: z.optional(z.int().check(z.minimum(0), z.maximum(limits.retentionMs))),
   /** Empty: the cluster ends, and its nodes go home. */
-  members: z.array(memberSchema).check(z.maxLength(limits.formationMembers)),
+  members: z.array(memberSchema).check(maxItems(limits.formationMembers)),
 });
 export type Formation = z.output<typeof formationSchema>;
 
@@ -63,7 +64,7 @@ export type Formation = z.output<typeof formationSchema>;
 export const formationReportSchema = z.strictObject({
   number,
   /** The members, by their names at home, that are not connected or not in their part yet. */
-  missing: z.array(nameSchema).check(z.maxLength(limits.formationMembers)),
+  missing: z.array(nameSchema).check(maxItems(limits.formationMembers)),
   /** Where further members can join now. Missing if the cluster does not know. */
   url: z.optional(urlSchema),
   /** Services that the cluster's own users have declared there. */
@@ -86,13 +87,13 @@ export const foundRequestSchema = z.object({
   /** The number with which the cluster began. */
   number,
   ...meetingPointSchema.shape,
-  csrPem: z.string().check(z.maxLength(limits.pemBytes)),
+  csrPem: boundedString(limits.pemBytes),
 });
 export type FoundRequest = z.output<typeof foundRequestSchema>;
 
 export const formationProblemSchema = z.object({
   number,
-  reason: z.string().check(z.maxLength(limits.reasonLength)),
+  reason: boundedString(limits.reasonLength),
 });
 
 export type FormationProblem = z.output<typeof formationProblemSchema>;

@@ -4,6 +4,7 @@
  */
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../base/duration.ts';
+import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { quantity, words } from './fields.ts';
 import type { PortSpec } from './service.ts';
@@ -21,7 +22,7 @@ const pauseSchema = quantity(
 );
 
 /** The name of a TCP port in `ports`. Without it, the first one. */
-const port = z.optional(z.string().check(z.maxLength(63)));
+const port = z.optional(boundedString(63));
 
 /** `interval`, `threshold`: the defaults. */
 function checkSchema(interval: number, threshold: number) {
@@ -31,9 +32,7 @@ function checkSchema(interval: number, threshold: number) {
       http: z.optional(
         z.strictObject({
           path: z._default(
-            z
-              .string()
-              .check(z.maxLength(1024), z.regex(/^\/[!-~]*$/, 'a path such as /health, no spaces')),
+            boundedString(1024).check(z.regex(/^\/[!-~]*$/, 'a path such as /health, no spaces')),
             '/',
           ),
           port,

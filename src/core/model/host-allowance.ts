@@ -1,13 +1,13 @@
 /** `Namespace.spec.allow`: the access to machines that the users of a namespace may ask for. */
 
 import * as z from 'zod/mini';
-import { boundedString } from '../base/bounded-string.ts';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { DEVICE_KIND_PATTERN } from './devices.ts';
 import { findPathProblem, pathSchema, toAbsolutePath } from './paths.ts';
 
 const listOf = <Item extends z.core.$ZodType>(item: Item) =>
-  z.optional(z.array(item).check(z.maxLength(limits.hostAllowances)));
+  z.optional(z.array(item).check(maxItems(limits.hostAllowances)));
 
 const mountSchema = z.strictObject({
   path: pathSchema('host'),

@@ -10,14 +10,13 @@
  * certificates. Both sides ignore unknown fields, because the other side may be newer.
  */
 import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { CHILD_KINDS } from './membership.ts';
 import { LEADERSHIP_MODES, REPLICA_ROLES } from './replicas.ts';
 import { nameSchema } from './service.ts';
 
-const pem = z
-  .string()
-  .check(z.maxLength(limits.pemBytes), z.startsWith('-----BEGIN ', 'a PEM document'));
+const pem = boundedString(limits.pemBytes).check(z.startsWith('-----BEGIN ', 'a PEM document'));
 /** The largest time of a `Date`. */
 const timeMs = z.number().check(z.minimum(0), z.maximum(8.64e15));
 
@@ -25,7 +24,7 @@ const timeMs = z.number().check(z.minimum(0), z.maximum(8.64e15));
 const endorsementSchema = z.object({
   parentCaPem: pem,
   certificatePem: pem,
-  signature: z.string().check(z.maxLength(limits.pemBytes)),
+  signature: boundedString(limits.pemBytes),
 });
 export type Endorsement = z.output<typeof endorsementSchema>;
 
@@ -33,11 +32,11 @@ export const caResponseSchema = z.object({
   caPem: pem,
   nowMs: timeMs,
   /** From a cluster: one for each level above it. */
-  endorsements: z.optional(z.array(endorsementSchema).check(z.maxLength(limits.endorsements))),
+  endorsements: z.optional(z.array(endorsementSchema).check(maxItems(limits.endorsements))),
 });
 
 export const joinRequestSchema = z.object({
-  token: z.string().check(z.maxLength(256)),
+  token: boundedString(256),
   name: nameSchema,
   kind: z.enum(CHILD_KINDS),
   csrPem: pem,
@@ -49,24 +48,22 @@ export type JoinRequest = z.output<typeof joinRequestSchema>;
 export const joinResponseSchema = z.object({
   certificatePem: pem,
   caPem: pem,
-  orchestratorName: z.string().check(z.maxLength(63)),
+  orchestratorName: boundedString(63),
   /** The address of an external broker, `mqtts://host:port`; without it, the parent's own. */
-  broker: z.optional(z.string().check(z.maxLength(512))),
+  broker: z.optional(boundedString(512)),
   /** The node is in the pool of its parent, and gets no work. */
   isFree: z.optional(z.boolean()),
 });
 export type JoinResponse = z.output<typeof joinResponseSchema>;
 
-const replicaUrl = z
-  .string()
-  .check(z.maxLength(512), z.regex(/^https:\/\/[^\s/]+$/, 'an address such as https://host:7443'));
-const serverNames = z
-  .array(z.string().check(z.maxLength(253)))
-  .check(z.maxLength(limits.certificateNames));
+const replicaUrl = boundedString(512).check(
+  z.regex(/^https:\/\/[^\s/]+$/, 'an address such as https://host:7443'),
+);
+const serverNames = z.array(boundedString(253)).check(maxItems(limits.certificateNames));
 
 /** From a new replica of the orchestrator. `id` identifies its data directory. */
 export const replicaJoinRequestSchema = z.object({
-  token: z.string().check(z.maxLength(256)),
+  token: boundedString(256),
   id: z.string().check(z.regex(/^[a-z0-9]{1,32}$/)),
   name: nameSchema,
   url: replicaUrl,
@@ -86,8 +83,8 @@ export type IssuedCertificates = z.output<typeof issuedCertificatesSchema>;
 export const replicaJoinResponseSchema = z.object({
   ...issuedCertificatesSchema.shape,
   caPem: pem,
-  orchestratorName: z.string().check(z.maxLength(63)),
-  broker: z.optional(z.string().check(z.maxLength(512))),
+  orchestratorName: boundedString(63),
+  broker: z.optional(boundedString(512)),
   leadership: z.enum(LEADERSHIP_MODES),
   /** The name of the log in etcd; without it, the replicas keep the log themselves. */
   log: z.optional(nameSchema),
@@ -95,17 +92,17 @@ export const replicaJoinResponseSchema = z.object({
   group: z
     .array(
       z.object({
-        id: z.string().check(z.maxLength(32)),
+        id: boundedString(32),
         name: nameSchema,
         url: replicaUrl,
         role: z.enum(REPLICA_ROLES),
       }),
     )
-    .check(z.maxLength(limits.orchestratorReplicas)),
+    .check(maxItems(limits.orchestratorReplicas)),
 });
 export type ReplicaJoinResponse = z.output<typeof replicaJoinResponseSchema>;
 
-const base64 = z.string().check(z.maxLength(64 * 1024), z.regex(/^[A-Za-z0-9+/]*={0,2}$/));
+const base64 = boundedString(64 * 1024).check(z.regex(/^[A-Za-z0-9+/]*={0,2}$/));
 /** Secrets that only the owner of one key can decrypt (adapters/tls/sealing.ts). */
 export const sealedSchema = z.object({
   /** The sender's temporary public key: SubjectPublicKeyInfo in DER. */
@@ -120,7 +117,7 @@ export const replicaRenewRequestSchema = z.object({ csrPem: pem, serverNames });
 export const replicaMoveRequestSchema = z.object({
   url: replicaUrl,
   /** The version of its program with its features. Earlier releases do not send it. */
-  software: z.optional(z.string().check(z.maxLength(limits.softwareLength))),
+  software: z.optional(boundedString(limits.softwareLength)),
   /** See `ReplicaAnnouncement`. */
   holdsAuthority: z.optional(z.boolean()),
 });

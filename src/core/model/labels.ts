@@ -1,5 +1,6 @@
 /** The labels of nodes, services and other resources. */
 import * as z from 'zod/mini';
+import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 
 const labelKey = z
@@ -10,7 +11,7 @@ const labelKey = z
       'a label key has letters, digits and ". _ / -"',
     ),
   );
-const labelValue = z.string().check(z.maxLength(limits.labelValueLength));
+const labelValue = boundedString(limits.labelValueLength);
 const isWithinLimit = z.refine<Readonly<Record<string, unknown>>>(
   (labels) => Object.keys(labels).length <= limits.labels,
   `at most ${limits.labels} labels`,

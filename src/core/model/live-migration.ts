@@ -1,5 +1,6 @@
 /** The live migration of a virtual machine, as orchestrators and nodes speak of it (ADR 0038). */
 import * as z from 'zod/mini';
+import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 
 /** The header that marks a stream from the source to the target. */
@@ -9,7 +10,7 @@ export const MIGRATION = 'tendril-migration';
 export const CANCELLED = 'the move was cancelled';
 
 /** The id of a migration is that of the successor, at the orchestrator that has decided it. */
-const id = z.string().check(z.maxLength(127));
+const id = boundedString(127);
 const amount = z.optional(z.int().check(z.minimum(0)));
 
 /** The part of an instance in a migration. */
@@ -39,7 +40,7 @@ export const migrationReportSchema = z.strictObject({
   totalBytes: amount,
   /** How long the guest ran on neither node. */
   pauseMs: amount,
-  problem: z.optional(z.string().check(z.maxLength(limits.reasonLength), z.regex(/^\P{Cc}*$/u))),
+  problem: z.optional(boundedString(limits.reasonLength).check(z.regex(/^\P{Cc}*$/u))),
 });
 export type MigrationReport = z.output<typeof migrationReportSchema>;
 export type MigrationPhase = MigrationReport['phase'];

@@ -17,6 +17,7 @@
 import * as z from 'zod/mini';
 import { ADDRESS_PATTERN } from '../base/addresses.ts';
 import { ID_PATTERN } from '../base/ids.ts';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { accessOrdersSchema } from './access.ts';
 import { tolerant } from './compatibility.ts';
@@ -39,7 +40,7 @@ import { variantNameSchema } from './variant-schema.ts';
 
 export const UPLINK_VERSION = 1;
 
-const session = z.string().check(z.minLength(1), z.maxLength(64));
+const session = boundedString(64).check(z.minLength(1));
 const version = z.int().check(z.minimum(0));
 const copyCount = z.int().check(z.minimum(0));
 const heartbeatMs = z.int().check(z.minimum(100), z.maximum(3_600_000));
@@ -52,8 +53,8 @@ const instanceId = z.string().check(z.regex(ID_PATTERN));
 const printable = z.regex(/^\P{Cc}*$/u, 'no control characters');
 
 export const endpointSchema = z.strictObject({
-  name: z.string().check(z.maxLength(63)),
-  address: z.string().check(z.maxLength(253), printable),
+  name: boundedString(63),
+  address: boundedString(253).check(printable),
   port: z.int().check(z.minimum(1), z.maximum(65535)),
 });
 export type Endpoint = z.output<typeof endpointSchema>;
@@ -66,7 +67,7 @@ export function endpointOf(
   return { name, address: reach === 'network' ? address : '127.0.0.1', port };
 }
 
-const reason = z.string().check(z.maxLength(limits.reasonLength), printable);
+const reason = boundedString(limits.reasonLength).check(printable);
 
 /** Why a run of an instance has ended or did not start, and when, on the clock of its node. */
 export const failureSchema = z.strictObject({ reason, atMs: z.number().check(z.minimum(0)) });
@@ -78,8 +79,8 @@ export const instanceReportSchema = z.strictObject({
   /** The reason for the state, for a person to read; may be empty. */
   reason,
   /** The path from the child to the node that runs it: empty for a node, `n2` for a cluster. */
-  node: z.string().check(z.maxLength(limits.nodePathLength), printable),
-  endpoints: z.array(endpointSchema).check(z.maxLength(limits.ports)),
+  node: boundedString(limits.nodePathLength).check(printable),
+  endpoints: z.array(endpointSchema).check(maxItems(limits.ports)),
   restarts: z.int().check(z.minimum(0)),
   /** When this state began, on the child's clock. */
   sinceMs: z.number(),
@@ -99,7 +100,7 @@ export const instanceReportSchema = z.strictObject({
    * If a cluster runs several instances for it: the ids of the ready ones on their nodes. Services
    * at other sites choose among them.
    */
-  readyCopies: z.optional(z.array(instanceId).check(z.maxLength(limits.listedCopies))),
+  readyCopies: z.optional(z.array(instanceId).check(maxItems(limits.listedCopies))),
   /** For a self-organising service. Older parents do not know it. */
   usage: z.optional(instanceUsageSchema),
   /**
@@ -175,17 +176,17 @@ export const helloSchema = z.strictObject({
   protocol: z.literal(UPLINK_VERSION),
   session,
   kind: z.enum(['node', 'cluster']),
-  software: z.string().check(z.maxLength(limits.softwareLength), printable),
+  software: boundedString(limits.softwareLength).check(printable),
   /** The epoch of the parent's state, and the version of the desired state, that the child has. */
-  epoch: z.string().check(z.maxLength(64)),
+  epoch: boundedString(64),
   version,
   /**
    * The key to which the parent seals secrets: SubjectPublicKeyInfo in DER, in base64. Earlier
    * releases do not send it.
    */
-  publicKey: z.optional(z.string().check(z.maxLength(limits.pemBytes))),
+  publicKey: z.optional(boundedString(limits.pemBytes)),
   summary: summarySchema,
-  instances: z.array(instanceReportSchema).check(z.maxLength(limits.instances)),
+  instances: z.array(instanceReportSchema).check(maxItems(limits.instances)),
   /** Further instances follow in reports, each after the parent has asked with `nextPart`. */
   more: z.optional(z.literal(true)),
   /** From a cluster that was formed from free nodes. */
@@ -195,9 +196,9 @@ export const helloSchema = z.strictObject({
   /** The configs and secrets that it has as files. Missing: none. */
   contents: z.optional(z.array(contentsReportSchema)),
   /** From a cluster: the digest of the users and role bindings from above. Missing: none. */
-  access: z.optional(z.string().check(z.maxLength(64))),
+  access: z.optional(boundedString(64)),
   /** Published ports that it could not open. Missing: none. */
-  published: z.optional(z.array(closedPortSchema).check(z.maxLength(limits.closedPorts))),
+  published: z.optional(z.array(closedPortSchema).check(maxItems(limits.closedPorts))),
   /** Where it opens published ports. Missing: nowhere. */
   publishedAt: z.optional(publishedAddressesSchema),
   /** From a member of a formed cluster: where others reach it over UDP. */
@@ -215,9 +216,9 @@ export const reportSchema = z.strictObject({
   /** The interval of its heartbeats, once after each change. Older children do not send it. */
   heartbeatMs: z.optional(heartbeatMs),
   summary: z.optional(summarySchema),
-  changed: z.array(instanceReportSchema).check(z.maxLength(limits.instances)),
+  changed: z.array(instanceReportSchema).check(maxItems(limits.instances)),
   /** Instances that the child has removed completely. */
-  gone: z.array(instanceId).check(z.maxLength(limits.instances)),
+  gone: z.array(instanceId).check(maxItems(limits.instances)),
   /** It is a part of the hello, and not the last one. */
   more: z.optional(z.literal(true)),
   /** See `Hello`. Sent when it changes. */
@@ -227,7 +228,7 @@ export const reportSchema = z.strictObject({
   /** All of them, when one has changed. */
   contents: z.optional(z.array(contentsReportSchema)),
   /** See `Hello`. All of them, when one has changed. */
-  published: z.optional(z.array(closedPortSchema).check(z.maxLength(limits.closedPorts))),
+  published: z.optional(z.array(closedPortSchema).check(maxItems(limits.closedPorts))),
   publishedAt: z.optional(publishedAddressesSchema),
   /** From a node, with its first heartbeat after each measurement. Older parents do not know it. */
   use: z.optional(nodeUseSchema),
@@ -239,7 +240,7 @@ export type Report = z.output<typeof reportSchema>;
 export const desiredSchema = z.strictObject({
   type: z.literal('desired'),
   session,
-  epoch: z.string().check(z.minLength(1), z.maxLength(64)),
+  epoch: boundedString(64).check(z.minLength(1)),
   /** The version to which the changes apply; 0: they replace the whole desired state. */
   from: version,
   to: version,
@@ -248,13 +249,13 @@ export const desiredSchema = z.strictObject({
    * applies them together.
    */
   more: z._default(z.boolean(), false),
-  set: z.array(assignmentSchema).check(z.maxLength(limits.instances)),
-  unset: z.array(instanceId).check(z.maxLength(limits.instances)),
+  set: z.array(assignmentSchema).check(maxItems(limits.instances)),
+  unset: z.array(instanceId).check(maxItems(limits.instances)),
   /**
    * Those of `unset` that may have clients. Their node stops them a few seconds later. Sent to
    * children with the feature `releases`.
    */
-  withdrawn: z.optional(z.array(instanceId).check(z.maxLength(limits.instances))),
+  withdrawn: z.optional(z.array(instanceId).check(maxItems(limits.instances))),
   /**
    * By assignment of a self-organising service: where its instances outside this cluster are. Sent
    * to clusters with the feature `users`, when it changes.
@@ -268,7 +269,7 @@ export const desiredSchema = z.strictObject({
    * Those of `withdrawn` that end for lack of users. If one has users again, its node stops it only
    * after they have left.
    */
-  unused: z.optional(z.array(instanceId).check(z.maxLength(limits.instances))),
+  unused: z.optional(z.array(instanceId).check(maxItems(limits.instances))),
   /**
    * The cluster to which a free node belongs, or what the receiving cluster consists of. Sent in
    * each session, and when it changes.
@@ -281,7 +282,7 @@ export const desiredSchema = z.strictObject({
   /** Changes of users and role bindings. Sent to clusters with the feature `access`. */
   access: z.optional(accessOrdersSchema),
   /** All ports of its services that a cluster has to open. Sent as `tasks` is. */
-  published: z.optional(z.array(publishedPortSchema).check(z.maxLength(limits.publishedPorts))),
+  published: z.optional(z.array(publishedPortSchema).check(maxItems(limits.publishedPorts))),
   /**
    * The labels that operators have changed, for the templates of services. Sent to nodes with the
    * feature `pool`, with the answer to a hello, and after changes.
@@ -308,8 +309,8 @@ export const desiredSchema = z.strictObject({
    */
   orchestrators: z.optional(
     z
-      .array(z.string().check(z.maxLength(limits.addressLength), z.regex(ADDRESS_PATTERN)))
-      .check(z.minLength(1), z.maxLength(limits.orchestratorAddresses)),
+      .array(boundedString(limits.addressLength).check(z.regex(ADDRESS_PATTERN)))
+      .check(z.minLength(1), maxItems(limits.orchestratorAddresses)),
   ),
 });
 export type DesiredMessage = z.output<typeof desiredSchema>;

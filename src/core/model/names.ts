@@ -1,6 +1,7 @@
 /** Schemas of names that have a namespace (ADR 0041). */
 import * as z from 'zod/mini';
 import { NAME_HINT } from '../base/ids.ts';
+import { maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import {
   FULL_NAME_PATTERN,
@@ -21,7 +22,7 @@ export const fullNameSchema = z
 z.globalRegistry.add(fullNameSchema, { description: `NAME or NAME.NAMESPACE: ${NAME_HINT}` });
 
 /** The other namespaces that may use a service, an artifact or an object. */
-export const sharedWithSchema = z.array(namespaceNameSchema).check(z.maxLength(limits.sharedWith));
+export const sharedWithSchema = z.array(namespaceNameSchema).check(maxItems(limits.sharedWith));
 
 /** Of a resource in a namespace. */
 export const metadataSchema = z

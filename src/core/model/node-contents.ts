@@ -3,27 +3,22 @@
  * children, and each child reports which nodes have them.
  */
 import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 
 /** The name of a value, which is also that of its file. */
-export const valueNameSchema = z
-  .string()
-  .check(
-    z.maxLength(253),
-    z.regex(
-      /^[A-Za-z0-9._-]*[A-Za-z0-9_-][A-Za-z0-9._-]*$/,
-      'a name has letters, digits and ". _ -"',
-    ),
-  );
+export const valueNameSchema = boundedString(253).check(
+  z.regex(/^\.*[A-Za-z0-9_-][A-Za-z0-9._-]*$/, 'a name has letters, digits and ". _ -"'),
+);
 
 const id = z.string().check(z.regex(/^(?:Config|Secret)\/[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/));
-const digest = z.string().check(z.minLength(1), z.maxLength(128));
+const digest = boundedString(128).check(z.minLength(1));
 
 export const nodeContentsSchema = z.strictObject({
   /** Such as `Config/motd`. */
   id,
   /** Labels of the nodes that get it. */
-  select: z.string().check(z.maxLength(limits.selectorLength)),
+  select: boundedString(limits.selectorLength),
   /** The same as long as the values and `select` are. */
   digest,
   /** The values of a config. */
@@ -42,9 +37,9 @@ export type ContentsOrders = z.output<typeof contentsOrdersSchema>;
 
 const lackingNodeSchema = z.strictObject({
   /** The path to the node: empty for the node itself, `n2` for a node of a cluster. */
-  node: z.string().check(z.maxLength(limits.nodePathLength)),
+  node: boundedString(limits.nodePathLength),
   /** Why it lacks them, for a person to read; may be empty. */
-  reason: z.string().check(z.maxLength(limits.reasonLength)),
+  reason: boundedString(limits.reasonLength),
 });
 
 /** How far these contents have come. */
@@ -54,7 +49,7 @@ export const contentsProgressSchema = z.strictObject({
   /** Nodes that match and do not have them. */
   lacking: z.int().check(z.minimum(0)),
   /** The first of these nodes. */
-  examples: z.array(lackingNodeSchema).check(z.maxLength(limits.lackingNodes)),
+  examples: z.array(lackingNodeSchema).check(maxItems(limits.lackingNodes)),
 });
 export type ContentsProgress = z.output<typeof contentsProgressSchema>;
 

@@ -1,5 +1,6 @@
 /** Objects: named values that change, whose bytes are blobs (ADR 0030). */
 import * as z from 'zod/mini';
+import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { NAMESPACE_SOURCE, namespaceOfKey, shortKey } from '../base/namespaces.ts';
 import { blobBytesSchema, hashSchema } from './artifact.ts';
@@ -11,14 +12,13 @@ const PART = /(?!\.{1,2}(?:\/|$))[\w.-]+/.source;
 /** Names with slashes between them, such as `models/2026/weights.bin` or `shop:prices`. */
 const KEY_PATTERN = new RegExp(`^${PREFIX}${PART}(?:/${PART})*$`);
 const KEY_HINT = 'letters, digits, ".", "_" and "-", with "/" between names';
-export const objectKeySchema = z
-  .string()
-  .check(z.maxLength(limits.objectKeyLength), z.regex(KEY_PATTERN, KEY_HINT));
+export const objectKeySchema = boundedString(limits.objectKeyLength).check(
+  z.regex(KEY_PATTERN, KEY_HINT),
+);
 
 const PLACE = /\$\{(cluster|node)\.name\}/g;
 /** A key in which `${node.name}` and `${cluster.name}` stand for the node that has run a task. */
-export const placeKeySchema = z.string().check(
-  z.maxLength(limits.objectKeyLength),
+export const placeKeySchema = boundedString(limits.objectKeyLength).check(
   z.refine(
     (text) => KEY_PATTERN.test(text.replace(PLACE, 'x')),
     `${KEY_HINT}; also \${node.name} and \${cluster.name}`,
@@ -32,13 +32,10 @@ export function keyAt(key: string, root: string, node: string): string {
 }
 
 /** A key in which each `*` stands for any characters, within one namespace. */
-export const keyPatternSchema = z
-  .string()
-  .check(
-    z.minLength(1),
-    z.maxLength(limits.objectKeyLength),
-    z.regex(new RegExp(`^${PREFIX}[\\w./*-]+$`), KEY_HINT),
-  );
+export const keyPatternSchema = boundedString(limits.objectKeyLength).check(
+  z.minLength(1),
+  z.regex(new RegExp(`^${PREFIX}[\\w./*-]+$`), KEY_HINT),
+);
 
 /** What an instance or a task may do with objects, over its socket. */
 export const objectUseSchema = z.strictObject({

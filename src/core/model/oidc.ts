@@ -1,19 +1,20 @@
 /** What the orchestrator and the command line have to know of an OpenID Connect provider. */
 import * as z from 'zod/mini';
+import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 
 /** Without TLS, others on the network could replace the keys or read the tokens. */
 const PROVIDER_URL_PATTERN =
   /^(?:https:\/\/[\w.:[\]-]+|http:\/\/(?:127\.0\.0\.1|localhost|\[::1\])(?::\d+)?)(?:\/[!-~]*)?$/;
 
-export const providerUrlSchema = z
-  .string()
-  .check(z.maxLength(limits.addressLength), z.regex(PROVIDER_URL_PATTERN, 'an https:// address'));
+export const providerUrlSchema = boundedString(limits.addressLength).check(
+  z.regex(PROVIDER_URL_PATTERN, 'an https:// address'),
+);
 
 /** The answer of `GET /v1/login`. */
 export const oidcClientSchema = z.object({
   issuer: providerUrlSchema,
-  clientId: z.string().check(z.minLength(1), z.maxLength(256)),
+  clientId: boundedString(256).check(z.minLength(1)),
 });
 export type OidcClient = z.output<typeof oidcClientSchema>;
 

@@ -7,7 +7,7 @@
  *       hold plain strings, because a stored spec or an assignment may predate these rules.
  */
 import * as z from 'zod/mini';
-import { boundedString } from '../base/bounded-string.ts';
+import { boundedString } from '../base/length-checks.ts';
 import { forManifests } from './compatibility.ts';
 import { CodedError } from './errors.ts';
 

@@ -4,6 +4,7 @@
  * 4.1, step 2: "the state of the nodes in the network is asked").
  */
 import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { tolerant } from './compatibility.ts';
 import { formationReportSchema } from './formation.ts';
@@ -18,12 +19,12 @@ import { taskReportSchema } from './task-messages.ts';
 
 const childReportSchema = z.strictObject({
   name: nameSchema,
-  session: z.string().check(z.minLength(1), z.maxLength(64)),
-  software: z.string().check(z.maxLength(limits.softwareLength)),
+  session: boundedString(64).check(z.minLength(1)),
+  software: boundedString(limits.softwareLength),
   /** The version of the desired state that the child has applied. */
   version: z.int().check(z.minimum(0)),
   summary: summarySchema,
-  instances: z.array(instanceReportSchema).check(z.maxLength(limits.instances)),
+  instances: z.array(instanceReportSchema).check(maxItems(limits.instances)),
   /** For each ready instance, how long it has been ready, as the replica observed it. */
   runningForMs: z.record(z.string(), z.number().check(z.minimum(0))),
   heardAgoMs: z.number().check(z.minimum(0)),
@@ -42,7 +43,7 @@ export const peerReportSchema = tolerant(
   z.strictObject({
     /** The mean measured load of the nodes below this replica's children, 0 to 1. */
     load: z.number().check(z.minimum(0)),
-    children: z.array(childReportSchema).check(z.maxLength(limits.children)),
+    children: z.array(childReportSchema).check(maxItems(limits.children)),
     /** Results of tasks that the leader has to record. */
     tasks: z.optional(z.array(z.strictObject({ child: nameSchema, report: taskReportSchema }))),
   }),

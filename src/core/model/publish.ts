@@ -1,6 +1,7 @@
 /** Ports that orchestrators open for users of a service (docs/connections.md). */
 import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../base/ids.ts';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { FULL_NAME_SOURCE } from '../base/namespaces.ts';
 import { connectionScopeSchema } from './connections.ts';
@@ -9,22 +10,16 @@ import { fullNameSchema } from './names.ts';
 const NAME = NAME_PATTERN.source.slice(1, -1);
 const portNumber = z.int().check(z.minimum(1), z.maximum(65535));
 
-const placeSchema = z
-  .string()
-  .check(
-    z.maxLength(limits.nodePathLength),
-    z.regex(
-      new RegExp(`^${NAME}(/${NAME})*$`),
-      'the name of an orchestrator, or a path such as region/munich',
-    ),
-  );
+const placeSchema = boundedString(limits.nodePathLength).check(
+  z.regex(
+    new RegExp(`^${NAME}(/${NAME})*$`),
+    'the name of an orchestrator, or a path such as region/munich',
+  ),
+);
 
-const hostSchema = z
-  .string()
-  .check(
-    z.maxLength(253),
-    z.regex(new RegExp(`^${NAME}(\\.${NAME})+$`), 'a host such as shop.example.org, in lower case'),
-  );
+const hostSchema = boundedString(253).check(
+  z.regex(new RegExp(`^${NAME}(\\.${NAME})+$`), 'a host such as shop.example.org, in lower case'),
+);
 
 /** In the spec of a service. */
 export const publishSchema = z
@@ -32,7 +27,7 @@ export const publishSchema = z
     z
       .strictObject({
         /** The orchestrator where the service is declared, or clusters below it. */
-        at: z._default(z.array(placeSchema).check(z.maxLength(limits.publishedPlaces)), []),
+        at: z._default(z.array(placeSchema).check(maxItems(limits.publishedPlaces)), []),
         port: portNumber,
         /** For TLS: the server name that the user's program sends. */
         host: z.optional(hostSchema),
@@ -49,7 +44,7 @@ export const publishSchema = z
         }),
       ),
   )
-  .check(z.maxLength(limits.servicePublishedPorts));
+  .check(maxItems(limits.servicePublishedPorts));
 
 /** A published port, as an orchestrator knows it and tells it its clusters. */
 export const publishedPortSchema = z.strictObject({
@@ -61,19 +56,16 @@ export const publishedPortSchema = z.strictObject({
   /** Users reach only instances at the site that opens the port (ADR 0052). */
   staysInSite: z.optional(z.literal(true)),
   /** The name of the service, with `../` for each level between this orchestrator and its own. */
-  service: z
-    .string()
-    .check(
-      z.maxLength(limits.nodePathLength),
-      z.regex(new RegExp(`^(\\.\\./)*${FULL_NAME_SOURCE}$`), NAME_HINT),
-    ),
+  service: boundedString(limits.nodePathLength).check(
+    z.regex(new RegExp(`^(\\.\\./)*${FULL_NAME_SOURCE}$`), NAME_HINT),
+  ),
 });
 export type PublishedPort = z.output<typeof publishedPortSchema>;
 
 /** A published port that could not be opened. */
 export const closedPortSchema = z.extend(publishedPortSchema, {
   /** Why, for a person to read. */
-  reason: z.string().check(z.maxLength(limits.reasonLength)),
+  reason: boundedString(limits.reasonLength),
 });
 export type PortFailure = z.output<typeof closedPortSchema>;
 
@@ -81,11 +73,11 @@ export type PortFailure = z.output<typeof closedPortSchema>;
 const publishedAddressSchema = z.strictObject({
   at: publishedPortSchema.shape.at,
   /** An IP address or a host name. */
-  address: z.string().check(z.maxLength(253), z.regex(/^[\w.:%-]+$/)),
+  address: boundedString(253).check(z.regex(/^[\w.:%-]+$/)),
 });
 export const publishedAddressesSchema = z
   .array(publishedAddressSchema)
-  .check(z.maxLength(limits.publishedAddresses));
+  .check(maxItems(limits.publishedAddresses));
 export type PublishedAddress = z.output<typeof publishedAddressSchema>;
 
 /** A published port that is open at one replica. */

@@ -1,5 +1,6 @@
 /** What nodes, clusters and services use, in the same figures for all three (ADR 0036). */
 import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { LOAD_MAX_PERCENT } from './node-use.ts';
 import { SUMMARY_MAX } from './summary.ts';
@@ -27,7 +28,7 @@ export const childReadingsSchema = z.strictObject({
   /** Of a cluster: the sum of its nodes. A node reports its `NodeUse` instead. */
   total: z.optional(readingSchema),
   instances: z
-    .array(z.strictObject({ id: z.string().check(z.maxLength(128)), ...figures }))
-    .check(z.maxLength(limits.instanceReadings)),
+    .array(z.strictObject({ id: boundedString(128), ...figures }))
+    .check(maxItems(limits.instanceReadings)),
 });
 export type ChildReadings = z.output<typeof childReadingsSchema>;

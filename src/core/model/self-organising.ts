@@ -3,6 +3,7 @@
  * about the users, and what a DNS server has to know to answer them.
  */
 import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { NETWORK_PATTERN } from '../base/networks.ts';
 import { durationSchema } from './fields.ts';
@@ -66,10 +67,10 @@ export type MeasuredResource = (typeof MEASURED_RESOURCES)[number];
 
 const percent = z.int().check(z.minimum(0), z.maximum(100));
 const latencyMs = z.number().check(z.minimum(0), z.maximum(600_000));
-const network = z.string().check(z.maxLength(64), z.regex(NETWORK_PATTERN));
+const network = boundedString(64).check(z.regex(NETWORK_PATTERN));
 const latitude = z.number().check(z.minimum(-90), z.maximum(90));
 const longitude = z.number().check(z.minimum(-180), z.maximum(180));
-const address = z.string().check(z.maxLength(253), z.regex(/^\P{Cc}*$/u));
+const address = boundedString(253).check(z.regex(/^\P{Cc}*$/u));
 
 /** The users of an instance in one network. */
 const usersOfNetworkSchema = z.strictObject({
@@ -112,7 +113,7 @@ export type GridCell = z.output<typeof gridCellSchema>;
 
 export const capacityGridSchema = z.strictObject({
   bits: z.int().check(z.minimum(0), z.maximum(24)),
-  cells: z.array(gridCellSchema).check(z.maxLength(limits.gridCells)),
+  cells: z.array(gridCellSchema).check(maxItems(limits.gridCells)),
 });
 export type CapacityGrid = z.output<typeof capacityGridSchema>;
 
@@ -126,7 +127,7 @@ export const instanceUsageSchema = z.strictObject({
    * measured. The slow ones first, then those with the most users. From a cluster: the users for
    * which it has found no better instance.
    */
-  users: z.array(usersOfNetworkSchema).check(z.maxLength(limits.reportedNetworks)),
+  users: z.array(usersOfNetworkSchema).check(maxItems(limits.reportedNetworks)),
   resources: resourceUseSchema,
   /** The resource that is above its limit on this machine. */
   overload: z.optional(z.enum(MEASURED_RESOURCES)),
@@ -137,7 +138,7 @@ export const instanceUsageSchema = z.strictObject({
   grid: z.optional(capacityGridSchema),
   /** From a cluster: users that it has moved, and the address that they get now. */
   moves: z.optional(
-    z.array(z.strictObject({ network, address, port })).check(z.maxLength(limits.reportedNetworks)),
+    z.array(z.strictObject({ network, address, port })).check(maxItems(limits.reportedNetworks)),
   ),
 });
 export type InstanceUsage = z.output<typeof instanceUsageSchema>;

@@ -6,6 +6,7 @@
 
 import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../base/ids.ts';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { FULL_NAME_PATTERN } from '../base/namespaces.ts';
 import type { InstanceBlob } from './artifact.ts';
@@ -56,7 +57,7 @@ const areDistinct = (keys: readonly string[]) => new Set(keys).size === keys.len
 const portsSchema = z
   .array(portSchema)
   .check(
-    z.maxLength(limits.ports),
+    maxItems(limits.ports),
     forManifests(
       z.refine(
         (ports) => areDistinct(ports.map(({ name }) => name)),
@@ -89,7 +90,7 @@ const placementSchema = z.strictObject({
   /** How candidates are ranked. Without it, the default policy of the orchestrator applies. */
   policy: z.optional(z.enum(PLACEMENT_POLICIES)),
   /** The accepted CPU architectures, in the names of `uname` or Docker; empty: all. */
-  architecture: z._default(z.array(z.string().check(z.maxLength(32))).check(z.maxLength(16)), []),
+  architecture: z._default(z.array(boundedString(32)).check(maxItems(16)), []),
   /** Labels that the node must have. */
   labels: z._default(labelsSchema, {}),
   /** A circle that must contain the node. */
@@ -99,7 +100,7 @@ const placementSchema = z.strictObject({
   /** The position for the policy `nearest`. */
   near: z.optional(positionSchema),
   /** The name of a cluster, or the value of the nodes' label `location`. Ignores case. */
-  location: z.optional(z.string().check(z.minLength(1), z.maxLength(128))),
+  location: z.optional(boundedString(128).check(z.minLength(1))),
   /** The name of the only accepted cluster. */
   cluster: z.optional(nameSchema),
   /** The name of the only accepted node. */
@@ -131,7 +132,7 @@ const env = z
           'an environment name has letters, digits and "_"',
         ),
       ),
-    z.string().check(z.maxLength(limits.envValueBytes)),
+    boundedString(limits.envValueBytes),
   )
   .check(
     z.refine(
@@ -164,7 +165,7 @@ const contentsUseSchema = z
 const fileSchema = z.strictObject({
   /** Relative to the working folder of a process; absolute in a container. */
   path: pathSchema('file', 1280),
-  text: z.string().check(z.maxLength(limits.configBytes)),
+  text: boundedString(limits.configBytes),
   onChange,
 });
 export type InstanceFile = z.output<typeof fileSchema>;
@@ -186,12 +187,12 @@ const replicas = z.union(
 const common = {
   replicas: z._default(replicas, 1),
   env: z._default(env, {}),
-  configs: z._default(z.array(contentsUseSchema).check(z.maxLength(limits.instanceFiles)), []),
-  secrets: z._default(z.array(contentsUseSchema).check(z.maxLength(limits.serviceSecrets)), []),
-  files: z._default(z.array(fileSchema).check(z.maxLength(limits.instanceFiles)), []),
-  artifacts: z._default(z.array(artifactUseSchema).check(z.maxLength(limits.serviceArtifacts)), []),
+  configs: z._default(z.array(contentsUseSchema).check(maxItems(limits.instanceFiles)), []),
+  secrets: z._default(z.array(contentsUseSchema).check(maxItems(limits.serviceSecrets)), []),
+  files: z._default(z.array(fileSchema).check(maxItems(limits.instanceFiles)), []),
+  artifacts: z._default(z.array(artifactUseSchema).check(maxItems(limits.serviceArtifacts)), []),
   /** Objects that the program reads and writes while it runs. */
-  objects: z._default(z.array(objectUseSchema).check(z.maxLength(limits.objectUses)), []),
+  objects: z._default(z.array(objectUseSchema).check(maxItems(limits.objectUses)), []),
   volumes: z._default(volumesSchema, []),
   /** Services that the program connects to (ADR 0031). */
   uses: z._default(usesSchema, []),
@@ -237,7 +238,7 @@ const processSpec = z.strictObject({
 const scriptSpec = z.strictObject({
   runtime: z.literal(['python', 'javascript']),
   /** The text of the script. In a manifest, `scriptFile` can name a file, which the CLI reads. */
-  script: z.string().check(z.minLength(1), z.maxLength(limits.scriptBytes)),
+  script: boundedString(limits.scriptBytes).check(z.minLength(1)),
   args: z._default(words, []),
   ...native,
   ...common,
@@ -283,7 +284,7 @@ const vmSpec = z.strictObject({
   kernel: bootFile,
   initrd: bootFile,
   disk: bootFile,
-  commandLine: z.optional(z.string().check(z.maxLength(limits.vmCommandLineLength))),
+  commandLine: z.optional(boundedString(limits.vmCommandLineLength)),
   ...native,
   ...common,
 });

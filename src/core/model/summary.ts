@@ -6,6 +6,7 @@
 
 import * as z from 'zod/mini';
 import { isEqual } from '../base/equal.ts';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { deviceCountsSchema, deviceReportSchema } from './devices.ts';
 import { labelsSchema } from './labels.ts';
@@ -49,20 +50,20 @@ export type FreePoint = z.output<typeof pointSchema>;
  */
 const groupSchema = z.strictObject({
   /** `UNCLEAR` if the nodes differ. */
-  architecture: z.string().check(z.maxLength(32)),
+  architecture: boundedString(32),
   /** If `UNCLEAR` is one of them, some nodes have only some of these runtimes. */
-  runtimes: z.array(z.string().check(z.maxLength(32))).check(z.maxLength(16)),
+  runtimes: z.array(boundedString(32)).check(maxItems(16)),
   /** The labels that all nodes have. */
   labels: labelsSchema,
   /** The keys of labels in which the nodes differ. `UNCLEAR`: all keys that `labels` lacks. */
-  unclearLabels: z.array(z.string().check(z.maxLength(128))).check(z.maxLength(limits.labels)),
+  unclearLabels: z.array(boundedString(128)).check(maxItems(limits.labels)),
   /** The mean position of the nodes. */
   position: z.optional(positionSchema),
   /** The distance from `position` to the farthest node. */
   radiusKm: z.number().check(z.minimum(0), z.maximum(SUMMARY_MAX.radiusKm)),
   /** For each resource, the largest total amount of any node. */
   largest: resourceVectorSchema,
-  points: z.array(pointSchema).check(z.minLength(1), z.maxLength(limits.summaryPoints)),
+  points: z.array(pointSchema).check(z.minLength(1), maxItems(limits.summaryPoints)),
 });
 export type SummaryGroup = z.output<typeof groupSchema>;
 
@@ -71,8 +72,8 @@ export type SummaryGroup = z.output<typeof groupSchema>;
  * empty, but they still decide which services belong in the cluster (ADR 0048).
  */
 const unavailableNodesSchema = z.strictObject({
-  groups: z.array(groupSchema).check(z.maxLength(limits.summaryGroups)),
-  nodeNames: z.array(nameSchema).check(z.maxLength(limits.summaryNodes)),
+  groups: z.array(groupSchema).check(maxItems(limits.summaryGroups)),
+  nodeNames: z.array(nameSchema).check(maxItems(limits.summaryNodes)),
   namesComplete: z.boolean(),
   /** Some nodes have not connected since their orchestrator started, so `groups` lacks them. */
   hasUnknown: z.optional(z.literal(true)),
@@ -88,13 +89,13 @@ export const summarySchema = z.strictObject({
   taskRoom: z.optional(resourceVectorSchema),
   /** The mean measured CPU load of the nodes, 0 to 1. It serves only to rank candidates. */
   load: z.number().check(z.minimum(0), z.maximum(SUMMARY_MAX.load)),
-  groups: z.array(groupSchema).check(z.maxLength(limits.summaryGroups)),
+  groups: z.array(groupSchema).check(maxItems(limits.summaryGroups)),
   /** Of a node: the round trip to its parent, in milliseconds. Missing: it is not known yet. */
   roundTripMs: z.optional(whole),
   /** Of a node: its devices, for people to read. Missing: it has none. */
-  devices: z.optional(z.array(deviceReportSchema).check(z.maxLength(limits.nodeDevices))),
+  devices: z.optional(z.array(deviceReportSchema).check(maxItems(limits.nodeDevices))),
   /** The names of the nodes, up to `limits.summaryNodes`. */
-  nodeNames: z.array(nameSchema).check(z.maxLength(limits.summaryNodes)),
+  nodeNames: z.array(nameSchema).check(maxItems(limits.summaryNodes)),
   /** Whether `nodeNames` contains all nodes. */
   namesComplete: z.boolean(),
   /**

@@ -4,6 +4,7 @@
  */
 import * as z from 'zod/mini';
 import { ID_PATTERN } from '../base/ids.ts';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { fileBlobSchema } from './artifact.ts';
 import { durationSchema, filePathSchema } from './fields.ts';
@@ -15,7 +16,7 @@ import { storedPlainSpecSchema, writeSpec } from './stored-spec.ts';
 /** Where a task runs, how often it is tried, and for how long. */
 export const taskRulesSchema = z.strictObject({
   /** Labels of the nodes that may run it, such as `arch=arm64,memory>=1GB`. */
-  select: z.optional(z.string().check(z.minLength(1), z.maxLength(limits.selectorLength))),
+  select: z.optional(boundedString(limits.selectorLength).check(z.minLength(1))),
   /**
    * How many parts a run has. `per-node`: one for each node that `select` selects. `per-cluster`:
    * one for each site with such a node.
@@ -45,7 +46,7 @@ export const taskRulesSchema = z.strictObject({
           path: filePathSchema,
         }),
       )
-      .check(z.maxLength(limits.serviceArtifacts)),
+      .check(maxItems(limits.serviceArtifacts)),
     [],
   ),
   /** Files that become objects when it has succeeded, at the orchestrator that got the request. */
@@ -58,7 +59,7 @@ export const taskRulesSchema = z.strictObject({
           object: placeKeySchema,
         }),
       )
-      .check(z.maxLength(limits.serviceArtifacts)),
+      .check(maxItems(limits.serviceArtifacts)),
     [],
   ),
   /** An attempt that takes longer is ended. Without it, it may run for ever. */
@@ -101,11 +102,11 @@ export const taskOrdersSchema = z.strictObject({
           rules: taskRulesSchema,
         }),
       )
-      .check(z.maxLength(limits.taskLeases)),
+      .check(maxItems(limits.taskLeases)),
     [],
   ),
   /** Attempts that the child leases. `work`: one of `works`. */
-  start: z._default(z.array(startSchema).check(z.maxLength(limits.taskLeases)), []),
+  start: z._default(z.array(startSchema).check(maxItems(limits.taskLeases)), []),
   /** Their results do not matter any more. */
   stop: z._default(z.array(attemptIdSchema), []),
   /** The parent has recorded their results. */
@@ -138,13 +139,13 @@ const resultSchema = z.strictObject({
   outcome: z.optional(z.enum(ATTEMPT_OUTCOMES)),
   exitCode: z.optional(z.int()),
   /** For a person to read: `exited with code 1`. */
-  reason: z.optional(z.string().check(z.maxLength(limits.reasonLength))),
+  reason: z.optional(boundedString(limits.reasonLength)),
   /** The end of its output. */
-  output: z.optional(z.string().check(z.maxLength(limits.taskOutputLength))),
+  output: z.optional(boundedString(limits.taskOutputLength)),
   /** The files of its `outputs`, in the same order. The child has them until this is recorded. */
-  outputs: z.optional(z.array(fileBlobSchema).check(z.maxLength(limits.serviceArtifacts))),
+  outputs: z.optional(z.array(fileBlobSchema).check(maxItems(limits.serviceArtifacts))),
   /** The path from the child to the node: missing for a node, `n2` for a cluster. */
-  node: z.optional(z.string().check(z.maxLength(limits.nodePathLength))),
+  node: z.optional(boundedString(limits.nodePathLength)),
   ranMs: z.optional(z.number()),
 });
 export const taskReportSchema = z.extend(resultSchema, {
@@ -152,6 +153,6 @@ export const taskReportSchema = z.extend(resultSchema, {
   /** How many attempts a cluster has made that have failed. */
   failures: z.optional(z.int()),
   /** The results of single nodes, if a cluster runs it on each of them. */
-  places: z.optional(z.array(resultSchema).check(z.maxLength(limits.taskParts))),
+  places: z.optional(z.array(resultSchema).check(maxItems(limits.taskParts))),
 });
 export type TaskReport = z.output<typeof taskReportSchema>;

@@ -4,6 +4,7 @@
  */
 
 import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { tolerant } from './compatibility.ts';
 import { checkMountPoints } from './container.ts';
@@ -57,9 +58,9 @@ export type TaskSpec = z.output<typeof taskSpecSchema>;
 
 const scheduleSchema = z.strictObject({
   /** When it starts, as in crontab(5): `0 3 * * *` is every night at three. */
-  cron: z.string().check(z.minLength(1), z.maxLength(128)),
+  cron: boundedString(128).check(z.minLength(1)),
   /** Such as `Europe/Rome`. */
-  timeZone: z._default(z.string().check(z.minLength(1), z.maxLength(64)), 'UTC'),
+  timeZone: z._default(boundedString(64).check(z.minLength(1)), 'UTC'),
   /** If its last run has not ended. */
   overlap: z._default(z.enum(['skip', 'queue', 'replace']), 'skip'),
 });
@@ -74,13 +75,13 @@ const starts = {
     z
       .record(
         z.string().check(z.regex(VARIABLE_PATTERN)),
-        z.nullable(z.string().check(z.maxLength(limits.envValueBytes))),
+        z.nullable(boundedString(limits.envValueBytes)),
       )
       .check(z.refine((all) => Object.keys(all).length <= limits.envEntries)),
     {},
   ),
   /** It runs each time when all of these tasks have succeeded. */
-  after: z._default(z.array(fullNameSchema).check(z.maxLength(limits.taskTriggers)), []),
+  after: z._default(z.array(fullNameSchema).check(maxItems(limits.taskTriggers)), []),
   schedule: z.optional(scheduleSchema),
 };
 

@@ -4,6 +4,7 @@
  */
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../base/duration.ts';
+import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { quantity } from './fields.ts';
 import { labelsSchema } from './labels.ts';
@@ -32,7 +33,7 @@ const clusterSchema = z
     /** By the names that the nodes have in the pool. */
     nodes: z._default(z.record(nameSchema, namedNodeSchema), {}),
     /** Labels of further nodes, such as `arch=arm64,memory>=1GB`. They are near each other. */
-    select: z.optional(z.string().check(z.minLength(1), z.maxLength(limits.selectorLength))),
+    select: z.optional(boundedString(limits.selectorLength).check(z.minLength(1))),
     /** How many nodes are selected. */
     count: z.optional(z.int().check(z.minimum(1), z.maximum(limits.formationMembers))),
     /** Labels that its nodes get. */

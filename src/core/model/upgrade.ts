@@ -1,5 +1,6 @@
 /** What an operator tells a node during an upgrade, and what the node answers (ADR 0035). */
 import * as z from 'zod/mini';
+import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { VERSION_PATTERN } from '../base/versions.ts';
 import { fileBlobSchema } from './artifact.ts';
@@ -26,12 +27,12 @@ export const upgradeReportSchema = z.strictObject({
   /** The version that runs. */
   version: releaseSchema,
   /** `linux-x64` */
-  platform: z.string().check(z.maxLength(limits.softwareLength)),
+  platform: boundedString(limits.softwareLength),
   /** starting: a replica has not yet announced this version to its group. */
   phase: z.enum(['idle', 'preparing', 'prepared', 'restarting', 'starting', 'trial', 'failed']),
   /** Of the package, while it is preparing. */
   receivedBytes: z.int(),
   /** Why it has failed. */
-  problem: z.string().check(z.maxLength(limits.reasonLength)),
+  problem: boundedString(limits.reasonLength),
 });
 export type UpgradeReport = z.output<typeof upgradeReportSchema>;

@@ -1,6 +1,7 @@
 /** The field `uses` of a service: the services that it connects to (ADR 0031). */
 import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../base/ids.ts';
+import { maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { connectionScopeSchema, TARGET_CHOICES } from './connections.ts';
 import { fullNameSchema } from './names.ts';
@@ -18,7 +19,7 @@ const hostNameSchema = z
 const useSchema = z.strictObject({
   service: fullNameSchema,
   /** More host names under which the program finds it. */
-  names: z._default(z.array(hostNameSchema).check(z.maxLength(limits.usedServiceNames)), []),
+  names: z._default(z.array(hostNameSchema).check(maxItems(limits.usedServiceNames)), []),
   /** Which of its instances gets a connection. */
   choose: z._default(z.enum(TARGET_CHOICES), 'any'),
   near: z.optional(nearnessSchema),
@@ -27,7 +28,7 @@ const useSchema = z.strictObject({
   port: z.optional(portNameSchema),
 });
 export const usesSchema = z.array(useSchema).check(
-  z.maxLength(limits.usedServices),
+  maxItems(limits.usedServices),
   z.refine((uses) => {
     const all = uses.flatMap(({ names, service }) => [service, ...names]);
     return new Set(all).size === all.length;

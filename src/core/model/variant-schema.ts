@@ -3,6 +3,7 @@
  * does not repeat: together with the shared fields, it has to pass the schema of a plain spec.
  */
 import * as z from 'zod/mini';
+import { maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { validate } from './validation.ts';
 
@@ -23,7 +24,7 @@ export const variantNameSchema = z.string().check(z.regex(/^[\w/-]{1,64}$/));
 
 export const variantsSchema = z
   .array(variantSchema)
-  .check(z.minLength(1), z.maxLength(limits.variants), (context) => {
+  .check(z.minLength(1), maxItems(limits.variants), (context) => {
     for (const [at, { architecture, runtime }] of context.value.entries()) {
       const covers = (other: Variant) =>
         other.runtime === runtime && [undefined, architecture].includes(other.architecture);

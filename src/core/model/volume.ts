@@ -4,6 +4,7 @@
 
 import * as z from 'zod/mini';
 import { levelOf, NAME_HINT, NAME_PATTERN, splitLevel } from '../base/ids.ts';
+import { maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
 import { FULL_NAME_SOURCE } from '../base/namespaces.ts';
 import { filePathSchema } from './fields.ts';
@@ -16,7 +17,7 @@ const volumeSchema = z.strictObject({
   /** Only for containers. */
   readOnly: z.optional(z.boolean()),
 });
-export const volumesSchema = z.array(volumeSchema).check(z.maxLength(limits.volumes));
+export const volumesSchema = z.array(volumeSchema).check(maxItems(limits.volumes));
 
 /** `db/data`, see `volumeOwner`. */
 export const VOLUME_PATTERN = new RegExp(`^${FULL_NAME_SOURCE}(?:\\.[1-9]\\d?)?/[a-z0-9-]{1,63}$`);

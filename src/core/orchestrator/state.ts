@@ -370,7 +370,7 @@ export function assertState(state: OrchestratorState): void {
     const service = must(state.services.get(instance.service), `S1: service of ${instance.id}`);
     assert(service.specs.has(instance.generation), `S1: spec of ${instance.id}`);
     assert(
-      Number(/(\d+)$/.exec(instance.id)?.[1]) < state.nextNumber,
+      Number(/\D(\d+)$/.exec(instance.id)?.[1]) < state.nextNumber,
       `S4: number of ${instance.id}`,
     );
     assert(state.moving.has(instance) === (instance.move !== null), `S5: move of ${instance.id}`);

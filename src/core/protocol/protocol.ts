@@ -61,7 +61,7 @@ export function partsOf(message: Message): MessageParts {
   const known = knownParts.get(message);
   if (known) return known;
   const [, from = '', arrow, to = '', label = '', plus] = must(
-    /^(.+) (→|≫) (.+): (.+?)(\+?)$/.exec(message),
+    /^([^→≫]+) (→|≫) ([^:]+): ([^+]+)(\+?)$/.exec(message),
     `the parts of "${message}"`,
   );
   const parts = { from, to, label, connects: arrow === '≫', repeats: plus === '+' };

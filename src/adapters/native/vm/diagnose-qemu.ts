@@ -18,7 +18,7 @@ export async function diagnoseQemu(): Promise<{ finding: string; advice?: string
   const { stdout } = await promisify(execFile)(qemu.executable, ['--version'], {
     timeout: VERSION_TIMEOUT_MS,
   }).catch(() => ({ stdout: '' }));
-  const [version, major, minor] = /(\d+)\.(\d+)\.\d+/.exec(stdout) ?? [];
+  const [version, major, minor] = /\b(\d+)\.(\d+)\.\d+/.exec(stdout) ?? [];
   if (version === undefined) return { finding: `${qemu.executable} does not run`, advice: install };
   if ((Number(major) - OLDEST.major || Number(minor) - OLDEST.minor) < 0)
     return { finding: `QEMU ${version} is too old`, advice: install };

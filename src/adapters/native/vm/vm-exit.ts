@@ -41,7 +41,10 @@ export function guestExit(exit: RuntimeExit, { own }: InstanceFolders): RuntimeE
     .find((line) => line !== '' && !/warning/i.test(line));
   if (exitCode === 1 && error !== undefined) {
     // QEMU repeats the option before the problem, and that of the disk is long.
-    const reason = error.replace(/[^ -~]/g, '').replace(/-blockdev \{.*?\}: /, 'spec.disk: ');
+    const line = error.replace(/[^ -~]/g, '');
+    const start = line.indexOf('-blockdev {');
+    const end = start < 0 ? -1 : line.indexOf('}: ', start);
+    const reason = end < 0 ? line : `${line.slice(0, start)}spec.disk${line.slice(end + 1)}`;
     return { exitCode, reason: reason.slice(0, 200) };
   }
   const code = (exitCode - 1) / 2;

@@ -1,6 +1,7 @@
 /** An Alert: tells people that nodes are busy, full or silent. */
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../base/duration.ts';
+import { boundedString } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits.ts';
 import { parseSelector } from '../../formation/selector.ts';
 import { percentSchema, quantity } from '../../model/fields.ts';
@@ -19,8 +20,7 @@ const windowSchema = quantity(
   limits.alertWindowMs,
 );
 
-const webhookSchema = z.string().check(
-  z.maxLength(limits.addressLength),
+const webhookSchema = boundedString(limits.addressLength).check(
   z.regex(WEBHOOK_PATTERN, 'expected an address such as https://example.org/alerts'),
   z.refine(
     (address) => !address.endsWith(HIDDEN_PATH),
@@ -31,7 +31,7 @@ const webhookSchema = z.string().check(
 export const alertSpecSchema = z
   .strictObject({
     /** Labels of the nodes that it watches. Default: all. */
-    select: z._default(z.string().check(z.maxLength(limits.selectorLength)), ''),
+    select: z._default(boundedString(limits.selectorLength), ''),
     metric: z.enum(ALERT_METRICS),
     /** In percent. */
     above: z.optional(percentSchema),

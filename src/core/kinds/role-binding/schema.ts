@@ -1,18 +1,19 @@
 /** A RoleBinding: gives a role to users and groups, in namespaces, in clusters or everywhere. */
 import * as z from 'zod/mini';
 import { isName } from '../../base/ids.ts';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
 import { API_VERSION, nameSchema } from '../../model/service.ts';
 
-const text = z.string().check(z.minLength(1), z.maxLength(limits.bindingNameLength));
+const text = boundedString(limits.bindingNameLength).check(z.minLength(1));
 const groupSchema = text.check(z.regex(/^\P{Cc}*$/u, 'no control characters'));
 const clusterPathSchema = text.check(
   z.refine((path) => path.split('/').every(isName), 'expected a cluster, such as region/munich'),
 );
 
 function listOf(item: z.ZodMiniString<string>) {
-  return z._default(z.array(item).check(z.maxLength(limits.bindingNames)), []);
+  return z._default(z.array(item).check(maxItems(limits.bindingNames)), []);
 }
 
 const roleBindingSpecSchema = z.strictObject({

@@ -1,6 +1,7 @@
 /** A Role: a named list of permissions. */
 import * as z from 'zod/mini';
 import { PERMISSIONS } from '../../access/permissions.ts';
+import { maxItems } from '../../base/length-checks.ts';
 import { labelsSchema } from '../../model/labels.ts';
 import { API_VERSION, nameSchema } from '../../model/service.ts';
 
@@ -9,9 +10,7 @@ export const roleSchema = z.strictObject({
   kind: z.literal('Role'),
   metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
   spec: z.strictObject({
-    permissions: z
-      .array(z.enum(PERMISSIONS))
-      .check(z.minLength(1), z.maxLength(PERMISSIONS.length)),
+    permissions: z.array(z.enum(PERMISSIONS)).check(z.minLength(1), maxItems(PERMISSIONS.length)),
   }),
 });
 export type RoleSpec = z.output<typeof roleSchema>['spec'];

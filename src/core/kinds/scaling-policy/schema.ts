@@ -1,6 +1,7 @@
 /** A ScalingPolicy: a formed cluster gets more nodes of the pool, or fewer, as its load demands. */
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../base/duration.ts';
+import { boundedString } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits.ts';
 import { parseSelector } from '../../formation/selector.ts';
 import { percentSchema, quantity } from '../../model/fields.ts';
@@ -12,15 +13,9 @@ import { API_VERSION } from '../../model/service.ts';
 /** The resources whose load decides. */
 export const LOAD_RESOURCES = ['cpu', 'memory'] as const;
 
-const clusterSchema = z
-  .string()
-  .check(
-    z.maxLength(200),
-    z.regex(
-      /^[^/]+\/[^/]+\/[^/]+$/,
-      'expected TOPOLOGY/REGION/CLUSTER, for example milan/north/m1',
-    ),
-  );
+const clusterSchema = boundedString(200).check(
+  z.regex(/^[^/]+\/[^/]+\/[^/]+$/, 'expected TOPOLOGY/REGION/CLUSTER, for example milan/north/m1'),
+);
 
 const countSchema = z.int().check(z.minimum(1), z.maximum(limits.formationMembers));
 
@@ -57,7 +52,7 @@ const scalingPolicySpecSchema = z
     /** The most nodes that one change adds or removes. */
     step: z._default(countSchema, 1),
     /** Nodes with these labels join first and leave last. */
-    prefer: z._default(z.string().check(z.maxLength(limits.selectorLength)), ''),
+    prefer: z._default(boundedString(limits.selectorLength), ''),
   })
   .check((context) => {
     const { down, max, min, prefer, up } = context.value;

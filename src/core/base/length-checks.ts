@@ -1,0 +1,19 @@
+/**
+ * Length limits that end the validation (ADR 0049). After a plain `z.maxLength` has failed, zod
+ * still runs all other checks on the oversized input, including those of the objects around it.
+ */
+import * as z from 'zod/mini';
+
+/** A string of at most `maxLength` characters. No later check sees a longer one. */
+export function boundedString(maxLength: number, message?: string) {
+  return z.string().check(abortAbove(maxLength, message));
+}
+
+/** The first check of an array. No later check sees more than `count` items. */
+export function maxItems(count: number, message?: string): z.core.$ZodCheck<readonly unknown[]> {
+  return abortAbove(count, message);
+}
+
+function abortAbove(length: number, message: string | undefined) {
+  return z.maxLength(length, { abort: true, ...(message !== undefined && { error: message }) });
+}
