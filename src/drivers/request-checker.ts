@@ -23,7 +23,7 @@ import type { OrchestratorDriver } from './orchestrator-driver.ts';
 export interface ArtifactChecker {
   /** Null: a majority of the voters has all of these blobs on disk. */
   copyToMajority(name: string, blobs: readonly BlobReference[]): Promise<RequestRefusal | null>;
-  /** Of the files in a folder that is here. */
+  /** The disk space that a folder takes on a node. The folder is here. */
   sizeOf(folder: BlobReference): Promise<number>;
 }
 
@@ -34,9 +34,20 @@ export interface RequestCheckerComponents {
   /** Null: the schedule has a start after this time. */
   readonly scheduleProblem: (schedule: TaskSchedule, nowMs: number) => ErrorDetail | null;
   readonly artifacts: ArtifactChecker;
+  /** Whether the rest of the disk reserve must be kept for deletions (ADR 0050). */
+  readonly isReserveLow: () => boolean;
   /** Null while this replica does not hold the key of the voters. */
   readonly cipher: () => SecretCipher | null;
 }
+
+/** The requests that can store a lot. */
+const GROWING: readonly ClientRequest['type'][] = [
+  'applyService',
+  'applyResource',
+  'applyTopologies',
+  'submitRuns',
+  'setObjects',
+];
 
 type MigrateRequest = Extract<ClientRequest, { type: 'migrateInstance' }>;
 
@@ -58,6 +69,10 @@ export class RequestChecker {
 
   /** Null: the request goes to the log. */
   answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
+    if (GROWING.includes(request.type) && this.#components.isReserveLow()) {
+      const what = 'the orchestrator keeps the rest of its reserve for deletions';
+      return refused({ code: 'disk_full', what, details: [] });
+    }
     const { state } = this.#components.driver.core;
     const refusal = findProjectConflict(state, request) ?? findQuotaRefusal(state, request);
     if (refusal !== null) return refused(refusal);

@@ -1,6 +1,8 @@
 /** Connects what the API reads and writes with a running replica. */
+
 import { Readable } from 'node:stream';
 import { scheduleProblem } from '../adapters/cron/schedule-problem.ts';
+import type { DiskReserve } from '../adapters/file-store/disk-reserve.ts';
 import type { UplinkCounters } from '../adapters/mqtt/payload.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import type { ChildStreams } from '../drivers/child-streams.ts';
@@ -24,6 +26,7 @@ import type { ReplicatedGroup } from './replicated-group.ts';
 
 export interface ApiBackendComponents {
   readonly clock: Clock;
+  readonly reserve: Pick<DiskReserve, 'isLow'>;
   readonly identity: Pick<ReplicaIdentity, 'cipher' | 'replica'>;
   readonly core: Pick<Orchestrator, 'viaOf' | 'viewContext'>;
   readonly driver: OrchestratorDriver;
@@ -61,6 +64,8 @@ export function createBackend(
     {
       ...{ artifacts, driver, clock, scheduleProblem, positions },
       policyModule: components.policyModule,
+      // In a group, a replica whose disk is full exits instead, and another one leads.
+      isReserveLow: () => components.reserve.isLow && group.otherVoters.length === 0,
       dialChild: (child) => dialChild(components, child),
       readLogs: (connection, instance, options, node) =>
         readInstanceLogs(clock, connection, instance, options, node),

@@ -1,5 +1,6 @@
 /** Creates the group of replicas: on a log of its own, or on a log in etcd. */
 
+import type { DiskReserve } from '../adapters/file-store/disk-reserve.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
@@ -16,6 +17,7 @@ export interface GroupComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly store: Store;
+  readonly reserve: Pick<DiskReserve, 'makeRoom'>;
   readonly identity: Pick<ReplicaIdentity, 'replica' | 'authority'>;
   readonly core: Pick<Orchestrator, 'state' | 'peerReport'>;
   readonly events: ReplicaEvents;

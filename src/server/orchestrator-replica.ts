@@ -5,6 +5,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { nextStart } from '../adapters/cron/next-start.ts';
+import type { DiskReserve } from '../adapters/file-store/disk-reserve.ts';
 import { EventFile } from '../adapters/file-store/event-file.ts';
 import { MemoryDownlink } from '../adapters/memory/uplink.ts';
 import { EmbeddedBroker } from '../adapters/mqtt/embedded-broker.ts';
@@ -41,6 +42,7 @@ export interface OrchestratorReplicaComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly store: Store;
+  readonly reserve: DiskReserve;
   readonly identity: ReplicaIdentity;
   /** Where users are. Null if the operator gave no file. */
   readonly positions: UserPositions | null;

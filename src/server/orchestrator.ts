@@ -3,6 +3,7 @@
  * in a file of its own, and one more line in the list.
  */
 import { randomBytes } from 'node:crypto';
+import { DiskReserve } from '../adapters/file-store/disk-reserve.ts';
 import type { PolicyFile } from '../adapters/native/policy-file.ts';
 import { serverNames } from '../adapters/tls/server-names.ts';
 import type { PositionsFile } from '../adapters/user-positions/positions-file.ts';
@@ -44,8 +45,10 @@ export async function startOrchestrator(
 ): Promise<RunningOrchestrator> {
   const { profile } = settings;
   const init = { ...settings, startedAtMs: clock.nowMs() };
+  const reserve = new DiskReserve(clock, settings.directory);
+  await reserve.open();
   const identity = await openIdentity(store, settings, init.startedAtMs);
-  const common = { clock, store, logger: quietLogger(logger, clock), identity };
+  const common = { clock, store, logger: quietLogger(logger, clock), identity, reserve };
   const positions = await createUserPositions(common, profile);
   const policyModule = await createPolicyModule(common, profile);
   await recoverIfCopied(settings.directory, profile, init.startedAtMs);
@@ -88,6 +91,7 @@ export async function startOrchestrator(
     profile.dns && (await import('./dns.ts')).createDns({ ...shared, api }, profile.dns, profile);
   const stop = await startSubsystems([
     port.connections, // they end last: the others still answer over them while they stop
+    reserve,
     parent,
     positions ?? {},
     policyModule ?? {},

@@ -205,13 +205,13 @@ export class RaftGroup implements ReplicatedGroup {
   }
 
   #createLog(): RaftLog {
-    const { clock, logger, core, events } = this.#components;
+    const { clock, logger, core, events, reserve } = this.#components;
     const { id, directory, membership, leadership } = this.#init;
     return new RaftLog(
       {
         clock,
         random: systemRandom,
-        storage: new LevelRaftStorage(join(directory, 'log')),
+        storage: new LevelRaftStorage(join(directory, 'log'), (bytes) => reserve.makeRoom(bytes)),
         link: this.#link,
         frames: { encode: encodeFrame, decode: decodeFrame },
         attachment: () =>

@@ -4,7 +4,7 @@
  */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -33,7 +33,7 @@ afterEach(async () => {
   }
 });
 
-test('full under load: it says so, stops, and has all that it acknowledged once there is room', async () => {
+test('full under load: it says so, refuses changes, and has all that it acknowledged once there is room', async () => {
   await site.open();
   await site.apply('root', 'steady');
   const [before] = await site.running('root', 'steady', 1);
@@ -62,23 +62,52 @@ test('full under load: it says so, stops, and has all that it acknowledged once 
     }
   }
   expect(acknowledged.length).toBeGreaterThan(5);
-  await site.until('the root has stopped', () => !site.root.isRunning, 10_000);
-  const said = site.root.log.map((line) => JSON.stringify(line)).join('\n');
-  expect(said).toContain('The disk is full');
-  // Work goes on without it.
-  expect(site.instanceProcesses().map(({ instance }) => instance)).toEqual([before?.id]);
-
-  const stillFull = site.root.start().then(
-    () => 'up',
-    (error: Error) => error.message,
+  expect(refusal instanceof Error ? refusal.message : JSON.stringify(refusal)).toContain(
+    'The disk is full',
   );
-  expect(await stillFull).toMatch(/^up$|The disk is full/);
+  expect(site.instanceProcesses().map(({ instance }) => instance)).toEqual([before?.id]);
   await site.root.kill();
 
   await run('mount', ['-o', 'remount,size=64m', disk]);
   await site.root.start();
   const names = (await site.api('root').services()).map(({ name }) => name);
   expect(names).toEqual(expect.arrayContaining(acknowledged));
+  const [after] = await site.running('root', 'steady', 1);
+  expect([after?.id, after?.restarts]).toEqual([before?.id, 0]);
+});
+
+test('filled by another program: it starts, accepts deletions, and gets its reserve back (DK1, DK2)', async () => {
+  await run('mount', ['-o', 'remount,size=96m', disk]);
+  await site.open();
+  for (const name of ['steady', 'first', 'second']) await site.apply('root', name);
+  const [before] = await site.running('root', 'steady', 1);
+  const pieces = async () => (await readdir(join(site.root.directory, 'reserve'))).length;
+  const whole = await pieces();
+  const fill = () => run('sh', ['-c', 'cat /dev/zero >>"$0" 2>&-; true', join(disk, 'ballast')]);
+
+  await fill();
+  await site.remove('root', 'first');
+  expect(await pieces()).toBeGreaterThan(whole * 0.75);
+  await site.root.kill();
+  await fill();
+  await site.root.start();
+  await fill();
+  const refused = await site.until(
+    'it keeps the rest for deletions',
+    async () => {
+      await fill();
+      const env = { VALUE: randomBytes(4_000).toString('hex') };
+      return site.apply('root', 'new', { replicas: 0, env }).then(() => null, String);
+    },
+    20_000,
+  );
+  expect(refused).toContain('reserve for deletions');
+  await fill();
+  await site.remove('root', 'second');
+
+  await rm(join(disk, 'ballast'));
+  await site.apply('root', 'new');
+  await site.until('the reserve is back', async () => (await pieces()) >= whole, 20_000);
   const [after] = await site.running('root', 'steady', 1);
   expect([after?.id, after?.restarts]).toEqual([before?.id, 0]);
 });

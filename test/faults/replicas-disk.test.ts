@@ -50,8 +50,9 @@ afterAll(async () => {
 
 const ballast = (name: string) => join(disks, name, 'ballast');
 
-/** Writes until this replica's disk is full. */
+/** Writes until this replica's disk is full, including the space of its reserve. */
 async function fill(name: string): Promise<void> {
+  await rm(join(disks, name, 'reserve'), { recursive: true });
   const file = await open(ballast(name), 'a');
   try {
     for (let part = 0; part < 100_000; part++) await file.write(Buffer.alloc(4096));

@@ -58,6 +58,7 @@ interface PendingWrite {
 
 export class LevelRaftStorage implements RaftStorage {
   readonly #directory: string;
+  readonly #makeRoom: ((bytes: number) => Promise<void>) | undefined;
   #database: LogDatabase | null = null;
   #ended: CodedError | null = null;
   #firstIndex = 1;
@@ -69,8 +70,12 @@ export class LevelRaftStorage implements RaftStorage {
   #waiting: PendingWrite[] = [];
   #writing: Promise<void> | null = null;
 
-  /** The log needs a directory of its own. A missing one is created in its parent. */
-  constructor(directory: string) {
+  /**
+   * The log needs a directory of its own. A missing one is created in its parent. `makeRoom` is
+   * awaited before each write, with its size.
+   */
+  constructor(directory: string, makeRoom?: (bytes: number) => Promise<void>) {
+    this.#makeRoom = makeRoom;
     this.#directory = directory;
   }
 
@@ -294,6 +299,9 @@ export class LevelRaftStorage implements RaftStorage {
    * 4 ms (classic-level 3).
    */
   async #commit(operations: readonly Operation[]): Promise<void> {
+    let bytes = 0;
+    for (const one of operations) bytes += one.key.length + ('value' in one ? one.value.length : 0);
+    await this.#makeRoom?.(bytes);
     const batch = this.#open().batch();
     for (const operation of operations) {
       if (operation.type === 'put') batch.put(operation.key, operation.value);

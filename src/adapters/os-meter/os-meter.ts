@@ -6,6 +6,7 @@
 import { readFileSync, statfsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { availableParallelism, hostname, loadavg, totalmem } from 'node:os';
+import { freeBytesOf } from '../../core/base/free-space.ts';
 import { LOAD_MAX_PERCENT, type NodeUse } from '../../core/model/node-use.ts';
 import type { ResourceUse } from '../../core/model/self-organising.ts';
 import type { Position } from '../../core/model/service.ts';
@@ -82,9 +83,7 @@ export class OsMeter implements Meter {
 
   freeDiskBytes(): number {
     try {
-      const disk = statfsSync(this.#directory);
-      // Some sandboxes have file systems that report no size.
-      return disk.blocks > 0 ? disk.bavail * disk.bsize : Number.POSITIVE_INFINITY;
+      return freeBytesOf(statfsSync(this.#directory));
     } catch {
       return Number.POSITIVE_INFINITY;
     }

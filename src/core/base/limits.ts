@@ -12,6 +12,7 @@ import { connectionLimits } from './connection-limits.ts';
 import { containerLimits } from './container-limits.ts';
 import { debugLimits } from './debug-limits.ts';
 import { deviceLimits } from './device-limits.ts';
+import { diskLimits } from './disk-limits.ts';
 import { etcdLimits } from './etcd-limits.ts';
 import { formationLimits } from './formation-limits.ts';
 import { gossipLimits } from './gossip-limits.ts';
@@ -124,6 +125,7 @@ export const limits = {
   ...formationLimits,
   ...taskLimits,
   ...artifactLimits,
+  ...diskLimits,
   ...upgradeLimits,
   ...alertLimits,
   ...connectionLimits,

@@ -1,0 +1,167 @@
+/**
+ * Disk space that an orchestrator sets aside, so that it starts and accepts deletions on a full
+ * disk (ADR 0050). The reserve is a folder of small files, so it also holds inodes.
+ *
+ *  DK1. Space is released just before a write, and only as much as the write lacks. A program that
+ *       takes every free block therefore cannot take the whole reserve at once.
+ *  DK2. The reserve grows back when the disk has room again.
+ */
+import { randomBytes } from 'node:crypto';
+import { readdirSync, statfsSync, statSync } from 'node:fs';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { SerialQueue } from '../../async/serial-queue.ts';
+import { freeBytesOf } from '../../core/base/free-space.ts';
+import { limits } from '../../core/base/limits.ts';
+import type { Clock } from '../../ports/clock.ts';
+
+const PIECE_BYTES = 256 * 1024;
+/** For metadata, and for the small documents that a change writes besides the log. */
+const WRITE_MARGIN_BYTES = 128 * 1024;
+/** What a start needs besides a copy of the log, which LevelDB may compact when it opens. */
+const START_BYTES = 2 * 1024 * 1024;
+/** The reserve takes at most this share of a small disk. */
+const DISK_SHARE = 1 / 8;
+/** With this much free space, requests do not wait for the log to be measured. */
+const ROOMY_BYTES = 1024 ** 3;
+const REFILL_MS = 5_000;
+/** A complete reserve only has to follow the size of the log. */
+const RESIZE_MS = 600_000;
+
+export class DiskReserve {
+  readonly #clock: Clock;
+  readonly #directory: string;
+  readonly #folder: string;
+  readonly #queue = new SerialQueue();
+  #pieces = 0;
+  #wantedPieces = 0;
+  #cancelTimer: (() => void) | null = null;
+
+  /** `directory`: the data directory, with the log in `log/`. */
+  constructor(clock: Clock, directory: string) {
+    this.#clock = clock;
+    this.#directory = directory;
+    this.#folder = join(directory, 'reserve');
+  }
+
+  /**
+   * Whether the disk is nearly full, and the reserve holds little more than a copy of the log. The
+   * rest is for deletions and for the next start.
+   */
+  get isLow(): boolean {
+    const freeBytes = this.#freeBytes();
+    if (freeBytes >= ROOMY_BYTES) return false;
+    const logBytes = this.#logBytes();
+    const keptBytes = Math.min(limits.reserveMinBytes, this.#wantedPieces * PIECE_BYTES) / 2;
+    return freeBytes < logBytes + START_BYTES && this.#pieces * PIECE_BYTES < logBytes + keptBytes;
+  }
+
+  /** Fills the reserve, or releases what a start needs on a full disk. Never rejects. */
+  async open(): Promise<void> {
+    await this.#refill();
+    await this.makeRoom(this.#logBytes() + START_BYTES);
+  }
+
+  start(): void {
+    this.#schedule();
+  }
+
+  async stop(): Promise<void> {
+    this.#cancelTimer?.();
+    this.#cancelTimer = null;
+    await this.#queue.settled();
+  }
+
+  /** Call this before a write of that size (DK1). Never rejects: the write reports a full disk. */
+  async makeRoom(bytes: number): Promise<void> {
+    const neededBytes = bytes + WRITE_MARGIN_BYTES;
+    if (this.#freeBytes() >= neededBytes) return;
+    const count = Math.ceil(neededBytes / PIECE_BYTES);
+    await this.#run(async () => {
+      // The free space does not show the blocks that only root may use, so try to write. Whatever
+      // succeeds is released again in place of the reserve.
+      await this.#growTo(this.#pieces + count);
+      await this.#shrinkTo(this.#pieces - count);
+    });
+    if (this.#cancelTimer) this.#schedule();
+  }
+
+  #schedule(): void {
+    this.#cancelTimer?.();
+    const delayMs = this.#pieces < this.#wantedPieces ? REFILL_MS : RESIZE_MS;
+    this.#cancelTimer = this.#clock.startTimer(delayMs, () => {
+      void this.#refill().then(() => this.#cancelTimer && this.#schedule());
+    });
+  }
+
+  /** DK2. It leaves the room for a start, which the log also needs while it runs. */
+  #refill(): Promise<void> {
+    return this.#run(async () => {
+      const { blocks, bsize } = statfsSync(this.#directory);
+      const logBytes = this.#logBytes();
+      const wantedBytes = Math.min(
+        limits.reserveMinBytes + logBytes,
+        limits.reserveMaxBytes,
+        blocks * bsize * DISK_SHARE,
+      );
+      this.#wantedPieces = Math.floor(wantedBytes / PIECE_BYTES);
+      const spare = Math.floor((this.#freeBytes() - logBytes - START_BYTES) / PIECE_BYTES);
+      await this.#growTo(Math.min(this.#wantedPieces, this.#pieces + spare));
+    });
+  }
+
+  /** Counts the pieces first, because a power cut or a person may have removed some. */
+  #run(action: () => Promise<void>): Promise<void> {
+    return this.#queue
+      .run(async () => {
+        this.#pieces = 0;
+        while (sizeOf(this.#pathOf(this.#pieces)) === PIECE_BYTES) this.#pieces += 1;
+        await action();
+      })
+      .catch(() => undefined);
+  }
+
+  /** Stops at the first piece that does not fit. */
+  async #growTo(count: number): Promise<void> {
+    if (this.#pieces >= count) return;
+    const content = randomBytes(PIECE_BYTES); // a file system that compresses stores no zeros
+    try {
+      await mkdir(this.#folder, { recursive: true, mode: 0o700 });
+      for (; this.#pieces < count; this.#pieces += 1)
+        await writeFile(this.#pathOf(this.#pieces), content);
+    } catch {
+      await rm(this.#pathOf(this.#pieces), { force: true });
+    }
+  }
+
+  async #shrinkTo(count: number): Promise<void> {
+    for (; this.#pieces > Math.max(count, 0); this.#pieces -= 1)
+      await rm(this.#pathOf(this.#pieces - 1), { force: true });
+  }
+
+  #pathOf(piece: number): string {
+    return join(this.#folder, String(piece));
+  }
+
+  #logBytes(): number {
+    const log = join(this.#directory, 'log');
+    try {
+      return readdirSync(log).reduce((sum, name) => sum + sizeOf(join(log, name)), 0);
+    } catch {
+      return 0; // a first start, or the log is in etcd
+    }
+  }
+
+  #freeBytes(): number {
+    try {
+      return freeBytesOf(statfsSync(this.#directory));
+    } catch {
+      return Number.POSITIVE_INFINITY;
+    }
+  }
+}
+
+/** 0 if the file is missing. */
+function sizeOf(path: string): number {
+  return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+}
