@@ -106,7 +106,7 @@ export async function createApi(
     limits,
     streams: new OpenStreams({ clock: components.clock, identify: senders.identify }, limits),
     listTurns: new FairQueue(setImmediate),
-    blobAccess: components.blobs && new BlobAccess(components.blobs),
+    blobAccess: components.blobs && new BlobAccess(components.blobs, components.clock),
   };
   const served = new Set<Duplex>();
   let handler: RequestListener = () => {};

@@ -22,7 +22,7 @@ beforeEach(async () => {
     admission: { caPem: '', peerOf, join: refuse, renew: refuse },
     blobs: {
       checkChild: () => undefined,
-      receive: (blob, from, piece) => cache.receive(blob, from, piece),
+      receive: (...piece) => cache.receive(...piece),
       read: (blob, from) => cache.read(blob, from),
       filesOf: (blob) => cache.filesOf(blob),
       readOwn: (blob, from) => cache.read(blob, from),

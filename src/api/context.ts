@@ -15,7 +15,7 @@ import type { Principal } from '../core/access/principal.ts';
 import type { ProgramObjects } from '../core/access/program-objects.ts';
 import type { FairQueue } from '../core/base/fair-queue.ts';
 import type { limits } from '../core/base/limits.ts';
-import type { BlobReference, FolderFile } from '../core/model/artifact.ts';
+import type { BlobReference, BlobSender, FolderFile } from '../core/model/artifact.ts';
 import type { Sender } from '../core/model/audit.ts';
 import type { DebugOrder } from '../core/model/debug.ts';
 import type { ErrorCode } from '../core/model/errors.ts';
@@ -102,8 +102,13 @@ export interface ReplicaGroup {
 export interface BlobService {
   /** Throws `not_a_member` if the child was removed. */
   checkChild(peer: ChildPeer): void;
-  /** Takes a piece from a client. Returns how much of the blob is here. */
-  receive(blob: BlobReference, from: number, piece: Uint8Array): Promise<number>;
+  /** Takes a piece from a client. Returns how much of the blob this sender has sent. */
+  receive(
+    blob: BlobReference,
+    from: number,
+    piece: Uint8Array,
+    sender: BlobSender,
+  ): Promise<number>;
   /** Its bytes from this position on. Fetches them if they are missing here. */
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
   /** The files of a folder whose list is here. */

@@ -7,6 +7,10 @@ import { type BlobReference, writeFolder } from '../core/model/artifact.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { BlobCache, type BlobSource } from './blob-cache.ts';
 
+const ADMIN = { name: 'admin', maySkip: true };
+const ANN = { name: 'ann', maySkip: false };
+const EVE = { name: 'eve', maySkip: false };
+
 let clock: VirtualClock;
 beforeEach(() => {
   clock = new VirtualClock();
@@ -39,10 +43,16 @@ function machineWith(texts: readonly string[], breaksAfter = Number.POSITIVE_INF
 function cacheWith(
   sources: readonly BlobSource[],
   used: readonly BlobReference[] = [],
-  space: Partial<typeof limits> = {},
+  space: Partial<Record<keyof typeof limits, number>> = {},
 ) {
   const store = new MemoryBlobStore(clock, 1_000);
-  const own = { blobCacheBytes: 1_000, blobKeptMs: 0, diskReserveBytes: 0, ...space };
+  const own = {
+    blobCacheBytes: 1_000,
+    blobKeptMs: 0,
+    diskReserveBytes: 0,
+    blockBytes: 1,
+    ...space,
+  };
   const cache = new BlobCache({ clock, store, sources: () => sources, used: () => used }, own);
   return { store, cache };
 }
@@ -57,14 +67,14 @@ test('takes a blob in pieces, and says where to continue', async () => {
   const { cache } = cacheWith([]);
   const blob = blobOf('one two');
   const piece = (text: string) => Buffer.from(text);
-  expect(await cache.receive(blob, 0, piece('one '))).toBe(4);
-  expect(await cache.receive(blob, 0, piece('one '))).toBe(4);
-  expect(await cache.receive(blob, 6, piece('o'))).toBe(4);
-  await expect(cache.receive(blob, 4, piece('twoo'))).rejects.toThrow('longer');
+  expect(await cache.receive(blob, 0, piece('one '), ADMIN)).toBe(4);
+  expect(await cache.receive(blob, 0, piece('one '), ADMIN)).toBe(4);
+  expect(await cache.receive(blob, 6, piece('o'), ADMIN)).toBe(4);
+  await expect(cache.receive(blob, 4, piece('twoo'), ADMIN)).rejects.toThrow('longer');
   expect(await cache.has(blob)).toBe(false);
-  expect(await cache.receive(blob, 4, piece('two'))).toBe(7);
+  expect(await cache.receive(blob, 4, piece('two'), ADMIN)).toBe(7);
   expect(await cache.has(blob)).toBe(true);
-  expect(await cache.receive(blob, 0, piece('one '))).toBe(7);
+  expect(await cache.receive(blob, 0, piece('one '), ADMIN)).toBe(7);
 });
 
 test('continues a transfer that breaks again and again, and asks the next machine', async () => {
@@ -157,9 +167,9 @@ test('counts what other transfers still need, and checks again before it continu
   expect(both.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
   for (const { hash } of await store.list()) await store.remove(hash);
 
-  expect(await cache.receive(blobOf(first), 0, Buffer.from('fir'))).toBe(3);
+  expect(await cache.receive(blobOf(first), 0, Buffer.from('fir'), ADMIN)).toBe(3);
   await cache.obtain(blobOf(small));
-  const next = cache.receive(blobOf(first), 3, Buffer.from('st!'));
+  const next = cache.receive(blobOf(first), 3, Buffer.from('st!'), ADMIN);
   await expect(next).rejects.toMatchObject({ code: 'disk_full' });
 });
 
@@ -173,12 +183,80 @@ test('gives up if nothing arrives', async () => {
   await failure;
 });
 
-test('a reference with too few bytes is noticed, also in the list of a folder', async () => {
+test('a reference with too few or too many bytes is noticed, also in the list of a folder', async () => {
   const file = blobOf('abc');
   const list = writeFolder([{ path: 'a', sha256: file.sha256, bytes: 1 }]);
   const { cache } = cacheWith([machineWith(['abc', list]).source]);
   for (const blob of [file, blobOf(list)]) await cache.obtain(blob);
-  const blobs = [file, { ...file, bytes: 1 }, blobOf(list, true)];
-  const answers = await Promise.all(blobs.map((blob) => cache.isUnderstated(blob)));
-  expect(answers).toEqual([false, true, true]);
+  const blobs = [file, { ...file, bytes: 1 }, { ...file, bytes: 4 }, blobOf(list, true)];
+  const answers = await Promise.all(blobs.map((blob) => cache.hasWrongSize(blob)));
+  expect(answers).toEqual([false, true, true, true]);
+});
+
+test('Z8: false bytes of one sender spoil neither an upload nor a fetch', async () => {
+  const { cache } = cacheWith([machineWith(['fetched']).source]);
+  for (const blob of [blobOf('sent'), blobOf(''), blobOf('fetched')])
+    for (const bytes of [blob.bytes, 50])
+      if (bytes > 0) await cache.receive({ ...blob, bytes }, 0, Buffer.from('xx'), EVE);
+  expect(await cache.receive(blobOf('sent'), 0, Buffer.from('sent'), ANN)).toBe(4);
+  expect(await cache.receive(blobOf(''), 0, Buffer.alloc(0), ADMIN)).toBe(0);
+  expect(await cache.has(blobOf(''))).toBe(true);
+  expect(await textOf(await cache.read(blobOf('fetched'), 0))).toBe('fetched');
+});
+
+test('Z8: a fetch with a false size does not fail one with the right size', async () => {
+  const { cache } = cacheWith([machineWith(['one two']).source]);
+  const blob = blobOf('one two');
+  const fetches = [{ ...blob, bytes: 3 }, { ...blob, bytes: 30 }, blob].map((one) =>
+    cache.obtain(one),
+  );
+  expect((await Promise.allSettled(fetches)).at(-1)?.status).toBe('fulfilled');
+});
+
+test('Z8: a sender gets the same responses whether or not the blob is stored', async () => {
+  const responsesFor = async (stored: string) => {
+    const { cache } = cacheWith([]);
+    await cache.receive(blobOf(stored), 0, Buffer.from(stored), ANN);
+    const responses: unknown[] = [];
+    for (const [bytes, from, piece] of [
+      [5_000, 0, 'p'],
+      [6, 0, ''],
+      [2, 0, 'pin'],
+      [0, 0, ''],
+      [6, 0, 'xxxxxx'],
+      [6, 0, 'pin'],
+      [6, 3, '=37'],
+    ] as const) {
+      const received = cache.receive({ ...blobOf('pin=37'), bytes }, from, Buffer.from(piece), EVE);
+      responses.push(await received.catch(String));
+    }
+    return responses;
+  };
+  const responses = await responsesFor('pin=37');
+  expect(responses).toEqual(await responsesFor('pin=36'));
+  expect(responses.slice(-2)).toEqual([3, 6]);
+});
+
+test('stops reading a list of files at its claimed size', async () => {
+  const list = writeFolder([{ path: 'a', ...blobOf('a') }]);
+  const { cache } = cacheWith([]);
+  await cache.receive(blobOf(list), 0, Buffer.from(list), ANN);
+  await expect(cache.filesOf({ ...blobOf(list, true), bytes: 1 })).rejects.toThrow('more than 1');
+});
+
+test('Z3: keeps the files of a folder whose list is also used as a file, or is invalid', async () => {
+  const list = writeFolder([{ path: 'a', ...blobOf('a') }]);
+  const used = [blobOf(list), blobOf(list, true), blobOf('junk', true)];
+  const { source } = machineWith([list, 'a', 'junk', 'new']);
+  const { cache } = cacheWith([source], used, { blobCacheBytes: 0 });
+  for (const blob of [blobOf(list, true), blobOf('junk'), blobOf('new')]) await cache.obtain(blob);
+  expect(await cache.has(blobOf('a'))).toBe(true);
+});
+
+test('counts a block for each unused blob, however small', async () => {
+  const texts = ['a', 'b', 'c', 'd'];
+  const space = { blobCacheBytes: 200, blockBytes: 100 };
+  const { cache, store } = cacheWith([machineWith(texts).source], [], space);
+  for (const text of texts) await cache.obtain(blobOf(text));
+  expect(await store.list()).toHaveLength(3);
 });

@@ -3,16 +3,26 @@
  * machines, passes them on while they arrive, and removes unused ones.
  *
  *  Z3. A blob that the log names or an assigned instance uses is never removed.
+ *  Z8. Each sender and each claimed size has a draft of its own. So false bytes or a false size
+ *      spoil no other transfer, and a sender cannot tell whether the blob is stored (ADR 0051).
  */
 import { KeyedQueue } from '../async/keyed-queue.ts';
 import { SerialQueue } from '../async/serial-queue.ts';
-import { makeRoom, type SpaceLimits } from '../core/artifacts/make-room.ts';
+import { makeRoom, type SpaceLimits, type StoredBlob } from '../core/artifacts/make-room.ts';
 import { limits } from '../core/base/limits.ts';
-import { type BlobReference, blobOf, type FolderFile, readFolder } from '../core/model/artifact.ts';
+import {
+  type BlobReference,
+  type BlobSender,
+  blobOf,
+  diskBytesOf,
+  type FolderFile,
+  readFolder,
+} from '../core/model/artifact.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { BlobDraft, BlobStore } from '../ports/blob-store.ts';
 import type { Clock } from '../ports/clock.ts';
 import { BlobFetch } from './blob-fetch.ts';
+import { sha256 as hashOf } from './sha256.ts';
 
 /** Another machine that may have a blob. */
 export interface BlobSource {
@@ -32,19 +42,25 @@ export interface BlobCacheComponents {
 /** The store is searched for unused blobs when this part of the cache has been written. */
 const CHECKED_SHARE = 1 / 8;
 
+/** The sender of what this machine fetches or stores itself. No user has this name. */
+const MACHINE: BlobSender = { name: '', maySkip: true };
+
+type CacheLimits = SpaceLimits & { readonly blockBytes: number };
+
 export class BlobCache {
   readonly #components: BlobCacheComponents;
-  readonly #limits: SpaceLimits;
+  readonly #limits: CacheLimits;
+  /** By the name of their draft. */
   readonly #fetches = new Map<string, BlobFetch>();
-  /** One draft is open for each blob. */
+  /** A draft is open only once. */
   readonly #drafts = new KeyedQueue();
-  /** How much each open draft still needs, by its hash. */
+  /** How much each open draft still needs, by its name. */
   readonly #openDrafts = new Map<string, () => number>();
   /** Two drafts must not get the same free space. */
   readonly #spaceChecks = new SerialQueue();
   #uncheckedBytes = Number.POSITIVE_INFINITY;
 
-  constructor(components: BlobCacheComponents, spaceLimits: SpaceLimits = limits) {
+  constructor(components: BlobCacheComponents, spaceLimits: CacheLimits = limits) {
     this.#components = components;
     this.#limits = spaceLimits;
   }
@@ -58,20 +74,30 @@ export class BlobCache {
     return true;
   }
 
-  /** Whether a blob that is here, or one of its files, has more bytes than its reference says. */
-  async isUnderstated(blob: BlobReference): Promise<boolean> {
-    for (const { bytes, sha256 } of [blob, ...(blob.folder ? await this.filesOf(blob) : [])])
-      for await (const rest of this.#components.store.read(sha256, bytes))
-        if (rest.length > 0) return true;
+  /** Whether a blob that is here, or one of its files, has another size than its reference says. */
+  async hasWrongSize(blob: BlobReference): Promise<boolean> {
+    for (const { bytes, sha256 } of [blob, ...(blob.folder ? await this.filesOf(blob) : [])]) {
+      let end = Math.max(0, bytes - 1);
+      for await (const rest of this.#components.store.read(sha256, end)) {
+        end += rest.length;
+        if (end > bytes) break;
+      }
+      if (end !== bytes) return true;
+    }
     return false;
   }
 
   /**
    * Takes the next piece from a client. A piece that does not begin where the last one ended is
-   * ignored. Returns how much of the blob is here.
+   * ignored. Returns how much of the blob this sender has sent.
    */
-  async receive(blob: BlobReference, from: number, piece: Uint8Array): Promise<number> {
-    const received = await this.#withDraft(blob, async (draft) => {
+  async receive(
+    blob: BlobReference,
+    from: number,
+    piece: Uint8Array,
+    sender: BlobSender,
+  ): Promise<number> {
+    const received = await this.#withDraft(blob, sender, async (draft) => {
       if (from === draft.bytes && piece.length > 0) await write(draft, piece, blob);
       if (draft.bytes === blob.bytes) await draft.complete();
       return draft.bytes;
@@ -81,7 +107,7 @@ export class BlobCache {
 
   /** Stores a file of this machine. */
   async keep(blob: BlobReference, read: () => AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#withDraft(blob, async (draft) => {
+    await this.#withDraft(blob, MACHINE, async (draft) => {
       let position = 0;
       for await (const chunk of read()) {
         // An earlier copy may have been interrupted by a restart.
@@ -116,8 +142,19 @@ export class BlobCache {
     if (bytes > limits.artifactListBytes)
       throw new CodedError('too_large', `the list of files has ${bytes} bytes`);
     const chunks: Uint8Array[] = [];
-    for await (const chunk of this.#components.store.read(sha256, 0)) chunks.push(chunk);
+    let readBytes = 0;
+    for await (const chunk of this.#components.store.read(sha256, 0)) {
+      readBytes += chunk.length;
+      if (readBytes > bytes)
+        throw new CodedError('artifact_damaged', `its list of files has more than ${bytes} bytes`);
+      chunks.push(chunk);
+    }
     return readFolder(Buffer.concat(chunks).toString());
+  }
+
+  /** For what is written beside the blobs. Rejects with `disk_full`. */
+  makeRoom(bytes: number): Promise<void> {
+    return this.#spaceChecks.run(() => this.#makeRoom(bytes, 0));
   }
 
   async #obtain(blob: BlobReference): Promise<void> {
@@ -129,16 +166,17 @@ export class BlobCache {
     const { clock, store } = this.#components;
     const { sha256 } = blob;
     if (await store.has(sha256)) return null;
-    const present = this.#fetches.get(sha256);
+    const name = draftName(blob, MACHINE);
+    const present = this.#fetches.get(name);
     if (present) return present;
     const fetch = new BlobFetch(clock, async (received) => {
       try {
-        await this.#withDraft(blob, (draft) => this.#fill(blob, draft, received));
+        await this.#withDraft(blob, MACHINE, (draft) => this.#fill(blob, draft, received));
       } finally {
-        this.#fetches.delete(sha256);
+        this.#fetches.delete(name);
       }
     });
-    this.#fetches.set(sha256, fetch);
+    this.#fetches.set(name, fetch);
     return fetch;
   }
 
@@ -173,14 +211,16 @@ export class BlobCache {
   }
 
   async *#follow(
-    { bytes, sha256 }: BlobReference,
+    blob: BlobReference,
     from: number,
     fetch: BlobFetch | null,
   ): AsyncGenerator<Uint8Array> {
+    const { bytes, sha256 } = blob;
+    const draft = draftName(blob, MACHINE);
     for (let at = from; at < bytes; ) {
       await fetch?.untilBeyond(at);
       const before = at;
-      for await (const chunk of this.#components.store.read(sha256, at)) {
+      for await (const chunk of this.#components.store.read(sha256, at, draft)) {
         at += chunk.length;
         yield chunk;
       }
@@ -188,28 +228,29 @@ export class BlobCache {
     }
   }
 
-  /** Null: the blob is complete. */
+  /** Null: the blob is complete, and the sender may know that. */
   #withDraft<T>(
-    { bytes, sha256 }: BlobReference,
+    blob: BlobReference,
+    sender: BlobSender,
     action: (draft: BlobDraft) => Promise<T>,
   ): Promise<T | null> {
     const { store } = this.#components;
-    return this.#drafts.run(sha256, async () => {
-      if (await store.has(sha256)) return null;
-      this.#openDrafts.set(sha256, () => 0);
-      const draft = await store.draft(sha256);
+    const { bytes, sha256 } = blob;
+    const name = draftName(blob, sender);
+    return this.#drafts.run(name, async () => {
+      if (sender.maySkip && (await store.has(sha256))) return null;
+      const draft = await store.draft(sha256, name);
+      this.#openDrafts.set(name, () => 0);
       try {
         await this.#spaceChecks.run(async () => {
-          await this.#makeRoom(bytes, draft.bytes);
-          this.#openDrafts.set(sha256, () => bytes - draft.bytes);
+          await this.#makeRoom(diskBytesOf(bytes, this.#limits.blockBytes), draft.bytes);
+          this.#openDrafts.set(name, () => bytes - draft.bytes);
         });
         return await action(draft);
-      } catch (error) {
-        if (draft.bytes === 0) await store.remove(sha256); // any member can ask for any hash
-        throw error;
       } finally {
-        this.#openDrafts.delete(sha256);
+        this.#openDrafts.delete(name);
         await draft.close();
+        if (draft.bytes === 0) await store.remove(sha256, name); // anyone can name any hash
       }
     });
   }
@@ -227,24 +268,46 @@ export class BlobCache {
     if (isRoomy && this.#uncheckedBytes < blobCacheBytes * CHECKED_SHARE) return;
     this.#uncheckedBytes = restBytes;
     const used = await this.#usedHashes();
-    const isUsed = (hash: string) => used.has(hash) || this.#openDrafts.has(hash);
-    const space = { freeBytes, isUsed, nowMs: clock.nowMs(), stored: await store.list() };
+    const isUsed = ({ draft, hash }: StoredBlob) =>
+      draft === undefined ? used.has(hash) : this.#openDrafts.has(draft);
+    const stored = (await store.list()).map((blob) => ({
+      ...blob,
+      bytes: diskBytesOf(blob.bytes, this.#limits.blockBytes),
+    }));
+    const space = { freeBytes, isUsed, nowMs: clock.nowMs(), stored };
     const removed = makeRoom(neededBytes, space, this.#limits);
     if (removed === null)
       throw new CodedError('disk_full', `${restBytes} bytes of an artifact do not fit`);
-    for (const hash of removed) await store.remove(hash);
+    for (const { draft, hash } of removed) await store.remove(hash, draft);
   }
 
   async #usedHashes(): Promise<ReadonlySet<string>> {
     const hashes = new Set<string>();
+    // One team may name as a file what another names as a folder.
+    const folders = new Map<string, BlobReference>();
     for (const blob of this.#components.used()) {
-      if (hashes.has(blob.sha256)) continue;
       hashes.add(blob.sha256);
-      if (!blob.folder || !(await this.#components.store.has(blob.sha256))) continue;
-      for (const { sha256 } of await this.filesOf(blob)) hashes.add(sha256);
+      if (blob.folder) folders.set(`${blob.sha256} ${blob.bytes}`, blob);
+    }
+    for (const folder of folders.values()) {
+      if (!(await this.#components.store.has(folder.sha256))) continue;
+      for (const { sha256 } of await this.filesOf(folder).catch(noFilesIfInvalid))
+        hashes.add(sha256);
     }
     return hashes;
   }
+}
+
+/** Z8. */
+function draftName({ bytes, sha256 }: BlobReference, sender: BlobSender): string {
+  return hashOf(`${sha256} ${bytes} ${sender.name}`).slice(0, 32);
+}
+
+/** An invalid list fails the instances that use it, and must not fail other transfers. */
+function noFilesIfInvalid(error: unknown): readonly FolderFile[] {
+  if (error instanceof CodedError && ['artifact_damaged', 'too_large'].includes(error.code))
+    return [];
+  throw error;
 }
 
 async function write(draft: BlobDraft, piece: Uint8Array, blob: BlobReference): Promise<void> {

@@ -75,7 +75,8 @@ export class ArtifactFiles implements ArtifactPlacer {
     try {
       await this.cache.obtain(blob);
       if (!isFolder) return this.#store.pathOf(sha256);
-      return await this.#store.linkFolder(sha256, await this.cache.filesOf(blob));
+      const makeRoom = (folders: number) => this.cache.makeRoom(folders * limits.blockBytes);
+      return await this.#store.linkFolder(sha256, await this.cache.filesOf(blob), makeRoom);
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
       throw new CodedError('artifact_unavailable', `${name}: ${error.message}`, [], error);

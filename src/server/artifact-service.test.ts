@@ -78,7 +78,7 @@ test('says that the disk of another voter is full', async () => {
   });
   const sha256 = createHash('sha256').update('sum').digest('hex');
   const blob = { sha256, bytes: 3, folder: false };
-  await service.receive(blob, 0, Buffer.from('sum'));
+  await service.receive(blob, 0, Buffer.from('sum'), { name: 'ann', maySkip: true });
   expect(await service.copyToMajority('a', [blob])).toMatchObject({ code: 'disk_full' });
   await voter.close();
 });

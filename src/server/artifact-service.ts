@@ -10,7 +10,7 @@ import { Condition } from '../async/condition.ts';
 import { SerialQueue } from '../async/serial-queue.ts';
 import { keyAtParent, type ProgramObjects } from '../core/access/program-objects.ts';
 import { limits } from '../core/base/limits.ts';
-import type { BlobReference, FolderFile } from '../core/model/artifact.ts';
+import { type BlobReference, diskBytesOfFolder, type FolderFile } from '../core/model/artifact.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { type ChildPeer, isMember } from '../core/model/membership.ts';
@@ -60,7 +60,7 @@ export class ArtifactService implements Subsystem, BlobService {
   readonly #dial = (child: string) => dialChild(this.#components, child);
   /** What the node in this process uses. */
   #usedHere: () => Iterable<BlobReference> = () => [];
-  /** Hashes of artifacts that this replica holds. */
+  /** The artifacts that this replica holds, by `keyOf`. */
   readonly #held = new Set<string>();
   readonly #checks = new SerialQueue();
   /** The last copies of objects that clients of this cluster have read. */
@@ -106,8 +106,8 @@ export class ArtifactService implements Subsystem, BlobService {
     if (!isMember(child?.record, peer)) throw new CodedError('not_a_member', peer.name);
   }
 
-  receive(blob: BlobReference, from: number, piece: Uint8Array): Promise<number> {
-    return this.#files.cache.receive(blob, from, piece);
+  receive(...piece: Parameters<BlobService['receive']>): Promise<number> {
+    return this.#files.cache.receive(...piece);
   }
 
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
@@ -163,8 +163,7 @@ export class ArtifactService implements Subsystem, BlobService {
   }
 
   async sizeOf(folder: BlobReference): Promise<number> {
-    const files = await this.#files.cache.filesOf(folder);
-    return files.reduce((sum, { bytes }) => sum + bytes, 0);
+    return folder.bytes + diskBytesOfFolder(await this.#files.cache.filesOf(folder));
   }
 
   /**
@@ -177,9 +176,9 @@ export class ArtifactService implements Subsystem, BlobService {
   ): Promise<RequestRefusal | null> {
     const { clock, group, identity } = this.#components;
     const { cache } = this.#files;
-    // Quotas count the size in the reference.
+    // Quotas count the size in the reference, and nodes fetch that many bytes.
     for (const blob of blobs)
-      if (!(await cache.has(blob)) || (await cache.isUnderstated(blob)))
+      if (!(await cache.has(blob)) || (await cache.hasWrongSize(blob)))
         return { code: 'artifact_missing', what: name, details: [] };
     const voters = group.otherVoters;
     const needed = quorumOf(voters.length + 1) - 1;
@@ -235,13 +234,15 @@ export class ArtifactService implements Subsystem, BlobService {
     const { core, logger } = this.#components;
     let problem: unknown = null;
     const named = namedBlobs(core.state);
-    const hashes = new Set(named.map(({ sha256 }) => sha256));
-    for (const hash of this.#held) if (!hashes.has(hash)) this.#held.delete(hash);
+    // One team may name as a file what another names as a folder.
+    const keyOf = ({ folder, sha256 }: BlobReference) => `${sha256} ${folder}`;
+    const keys = new Set(named.map(keyOf));
+    for (const key of this.#held) if (!keys.has(key)) this.#held.delete(key);
     for (const blob of named) {
-      if (this.#held.has(blob.sha256)) continue;
+      if (this.#held.has(keyOf(blob))) continue;
       try {
         await this.obtain(blob);
-        this.#held.add(blob.sha256);
+        this.#held.add(keyOf(blob));
       } catch (error) {
         problem = error;
       }

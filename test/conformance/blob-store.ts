@@ -1,4 +1,4 @@
-/** Tests of Z1 and Z2 of src/ports/blob-store.ts for every adapter. */
+/** Tests of Z1, Z2 and Z7 of src/ports/blob-store.ts for every adapter. */
 import { createHash } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { BlobStore } from '../../src/ports/blob-store.ts';
@@ -13,7 +13,7 @@ const BYTES = Buffer.from('one two three');
 const HASH = createHash('sha256').update(BYTES).digest('hex');
 
 async function write(store: BlobStore, hash: string, ...pieces: readonly Buffer[]): Promise<void> {
-  const draft = await store.draft(hash);
+  const draft = await store.draft(hash, 'own');
   try {
     for (const piece of pieces) await draft.write(piece);
     await draft.complete();
@@ -22,9 +22,9 @@ async function write(store: BlobStore, hash: string, ...pieces: readonly Buffer[
   }
 }
 
-async function read(store: BlobStore, hash: string, from = 0): Promise<string> {
+async function read(store: BlobStore, hash: string, from = 0, draft?: string): Promise<string> {
   const chunks: Uint8Array[] = [];
-  for await (const chunk of store.read(hash, from)) chunks.push(chunk);
+  for await (const chunk of store.read(hash, from, draft)) chunks.push(chunk);
   return Buffer.concat(chunks).toString();
 }
 
@@ -58,18 +58,32 @@ export function describeBlobStore(name: string, createPlace: () => Promise<BlobP
     });
 
     it('Z2: keeps what was written of an incomplete blob, and can read it', async () => {
-      const draft = await place.store().draft(HASH);
+      const draft = await place.store().draft(HASH, 'own');
       await draft.write(BYTES.subarray(0, 4));
       await draft.close();
       const store = place.store();
       expect(await store.has(HASH)).toBe(false);
-      expect(await read(store, HASH)).toBe('one ');
-      const next = await store.draft(HASH);
+      expect(await read(store, HASH, 0, 'own')).toBe('one ');
+      const next = await store.draft(HASH, 'own');
       expect(next.bytes).toBe(4);
       await next.write(BYTES.subarray(4));
       await next.complete();
       await next.close();
       expect(await read(store, HASH)).toBe('one two three');
+    });
+
+    it('Z7: keeps drafts apart, and checks one even if the blob is complete', async () => {
+      const store = place.store();
+      const other = await store.draft(HASH, 'other');
+      await other.write(Buffer.from('junk'));
+      await other.close();
+      await expect(read(store, HASH)).rejects.toMatchObject({ code: 'not_found' });
+      await write(store, HASH, BYTES);
+      await expect(write(store, HASH, Buffer.from('junk'))).rejects.toThrow('expected the hash');
+      await write(store, HASH, BYTES);
+      expect(await store.list()).toContainEqual(expect.objectContaining({ draft: 'other' }));
+      await store.remove(HASH, 'other');
+      expect(await store.list()).toMatchObject([{ hash: HASH, bytes: BYTES.length }]);
     });
 
     it('removes blobs, and does not mind removing what is not there', async () => {

@@ -72,14 +72,14 @@ test('a cluster that is cut off stays within the quota of its parent', async () 
   expect((await cli('get', 'namespaces')).stdout).toMatch(/^shop +1 +2\/1 /m);
 });
 
-test('a folder counts with the size of its files', async () => {
+test('a folder counts with the blocks of its files', async () => {
   const folder = join(site.directory, 'model');
   await mkdir(folder);
   await writeFile(join(folder, 'weights'), 'x'.repeat(2_048));
   const { exitCode, stderr } = await cli('-n', 'shop', 'artifact', 'put', 'model', folder);
   expect([exitCode, stderr]).toEqual([
     1,
-    expect.stringContaining('disk: needs 2Ki more, 0 of 1Ki'),
+    expect.stringMatching(/disk: needs 4\d{3} more, 0 of 1Ki/), // one block, and the list of files
   ]);
 });
 

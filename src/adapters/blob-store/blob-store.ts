@@ -1,5 +1,5 @@
 /**
- * Blobs as files in a folder. `HASH` is a complete one, `HASH.part` an incomplete one, and
+ * Blobs as files in a folder. `HASH` is a complete one, `HASH.part.NAME` a draft, and
  * `HASH.folder` has links to the files of a folder, for containers. The modification time of a file
  * is that of its last use.
  *
@@ -11,7 +11,6 @@ import { createReadStream, existsSync } from 'node:fs';
 import {
   chmod,
   type FileHandle,
-  link,
   mkdir,
   open,
   readdir,
@@ -22,11 +21,14 @@ import {
 } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { KeyedQueue } from '../../async/keyed-queue.ts';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import type { StoredBlob } from '../../core/artifacts/make-room.ts';
+import { freeBytesOf } from '../../core/base/free-space.ts';
 import { limits } from '../../core/base/limits.ts';
-import type { FolderFile } from '../../core/model/artifact.ts';
+import { type FolderFile, subfoldersOf } from '../../core/model/artifact.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { linkOrCopy } from '../../formats/link-or-copy.ts';
 import type { BlobDraft, BlobStore } from '../../ports/blob-store.ts';
 import { codedBlobError, isMissing } from './blob-errors.ts';
 
@@ -34,11 +36,14 @@ const READ_BYTES = 256 * 1024;
 /** One record of TLS. */
 const READ_BYTES_MIN = 16 * 1024;
 const COMPLETE_MODE = 0o555;
+const WHOLE = { force: true, recursive: true };
 
 export class FileBlobStore implements BlobStore {
   /** Readers take turns, so that the log and the heartbeats do not wait for a thousand of them. */
   readonly #reads = new SerialQueue();
   #readers = 0;
+  /** Artifacts of several teams can have the same list of files. */
+  readonly #folders = new KeyedQueue();
   readonly #directory: string;
 
   constructor(directory: string) {
@@ -53,18 +58,23 @@ export class FileBlobStore implements BlobStore {
   async list(): Promise<readonly StoredBlob[]> {
     const found: StoredBlob[] = [];
     for (const name of await readdir(this.#directory).catch(() => [])) {
-      const [hash = '', kind = ''] = name.split('.');
+      const [hash = '', kind = '', draft = ''] = name.split('.');
       if (kind === 'folder') continue;
       const file = await stat(join(this.#directory, name)).catch(() => null);
-      if (file) found.push({ hash, bytes: file.size, usedMs: file.mtimeMs });
+      if (file)
+        found.push({
+          hash,
+          ...(kind === 'part' && { draft }),
+          bytes: file.size,
+          usedMs: file.mtimeMs,
+        });
     }
     return found;
   }
 
   async freeBytes(): Promise<number> {
     await this.#makeDirectory();
-    const { bavail, bsize } = await statfs(this.#directory);
-    return bavail * bsize;
+    return freeBytesOf(await statfs(this.#directory));
   }
 
   async has(hash: string): Promise<boolean> {
@@ -79,19 +89,19 @@ export class FileBlobStore implements BlobStore {
     }
   }
 
-  async draft(hash: string): Promise<BlobDraft> {
+  async draft(hash: string, name: string): Promise<BlobDraft> {
     await this.#makeDirectory();
-    const path = this.#partOf(hash);
+    const path = this.#partOf(hash, name);
     try {
       const file = await open(path, 'a', 0o600);
-      return new FileDraft(file, (await file.stat()).size, () => this.#complete(hash, file));
+      return new FileDraft(file, (await file.stat()).size, () => this.#complete(hash, path, file));
     } catch (error) {
       throw codedBlobError(error);
     }
   }
 
-  async *read(hash: string, from: number): AsyncGenerator<Uint8Array> {
-    const file = await this.#open(hash);
+  async *read(hash: string, from: number, draft?: string): AsyncGenerator<Uint8Array> {
+    const file = await this.#open(hash, draft);
     this.#readers += 1;
     try {
       for (let at = from; ; ) {
@@ -112,36 +122,43 @@ export class FileBlobStore implements BlobStore {
     }
   }
 
-  /** A folder with links to these files, which are here. Returns its path. */
-  async linkFolder(hash: string, files: readonly FolderFile[]): Promise<string> {
+  /**
+   * A folder with links to these files, which are here. Returns its path. `makeRoom` is awaited
+   * with the number of its subfolders before they are created.
+   */
+  linkFolder(
+    hash: string,
+    files: readonly FolderFile[],
+    makeRoom: (folders: number) => Promise<void>,
+  ): Promise<string> {
     const folder = `${this.pathOf(hash)}.folder`;
-    if (existsSync(folder)) return folder;
-    const draft = `${folder}.new`;
-    try {
-      await rm(draft, { recursive: true, force: true });
-      await makeReadable(draft);
-      for (const { path, sha256 } of files) {
-        for (let at = path.indexOf('/'); at >= 0; at = path.indexOf('/', at + 1)) {
-          const parent = join(draft, path.slice(0, at));
-          if (!existsSync(parent)) await makeReadable(parent);
-        }
-        await link(this.pathOf(sha256), join(draft, path));
+    return this.#folders.run(hash, async () => {
+      if (existsSync(folder)) return folder;
+      const draft = `${folder}.new`;
+      const subfolders = subfoldersOf(files);
+      try {
+        await rm(draft, WHOLE);
+        if (subfolders.size > 0) await makeRoom(subfolders.size);
+        for (const path of ['', ...subfolders]) await makeReadable(join(draft, path));
+        for (const { path, sha256 } of files)
+          await linkOrCopy(this.pathOf(sha256), join(draft, path));
+        await rename(draft, folder);
+        return folder;
+      } catch (error) {
+        await rm(draft, WHOLE).catch(() => undefined);
+        throw codedBlobError(error);
       }
-      await rename(draft, folder);
-      return folder;
-    } catch (error) {
-      throw codedBlobError(error);
-    }
+    });
   }
 
-  async remove(hash: string): Promise<void> {
-    const path = this.pathOf(hash);
-    const options = { force: true, recursive: true };
-    for (const name of [path, this.#partOf(hash), `${path}.folder`]) await rm(name, options);
+  async remove(hash: string, draft?: string): Promise<void> {
+    if (draft !== undefined) return rm(this.#partOf(hash, draft), WHOLE);
+    // The blob goes last: `list` does not show a folder without it.
+    for (const end of ['.folder.new', '.folder', '']) await rm(this.pathOf(hash) + end, WHOLE);
   }
 
-  #partOf(hash: string): string {
-    return `${this.pathOf(hash)}.part`;
+  #partOf(hash: string, draft: string): string {
+    return `${this.pathOf(hash)}.part.${draft}`;
   }
 
   async #makeDirectory(): Promise<void> {
@@ -153,9 +170,11 @@ export class FileBlobStore implements BlobStore {
   }
 
   /** It may become complete between the two attempts. */
-  async #open(hash: string): Promise<FileHandle> {
-    const [complete, part] = [this.pathOf(hash), this.#partOf(hash)];
-    for (const path of [complete, part, complete])
+  async #open(hash: string, draft: string | undefined): Promise<FileHandle> {
+    const complete = this.pathOf(hash);
+    const paths =
+      draft === undefined ? [complete] : [complete, this.#partOf(hash, draft), complete];
+    for (const path of paths)
       try {
         return await open(path, 'r');
       } catch (error) {
@@ -165,8 +184,7 @@ export class FileBlobStore implements BlobStore {
   }
 
   /** Syncs the content, then renames the file, then syncs the folder (Z1). */
-  async #complete(hash: string, file: FileHandle): Promise<void> {
-    const part = this.#partOf(hash);
+  async #complete(hash: string, part: string, file: FileHandle): Promise<void> {
     const sum = createHash('sha256');
     await pipeline(createReadStream(part, { highWaterMark: READ_BYTES }), sum);
     const found = sum.digest('hex');
@@ -176,7 +194,9 @@ export class FileBlobStore implements BlobStore {
     }
     await file.chmod(COMPLETE_MODE);
     await file.sync();
-    await rename(part, this.pathOf(hash));
+    // Instances have links to the stored file, so a replacement would take the space twice.
+    if (await this.has(hash)) await rm(part);
+    else await rename(part, this.pathOf(hash));
     const directory = await open(this.#directory, 'r');
     await directory.sync().finally(() => directory.close());
   }

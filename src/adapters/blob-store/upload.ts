@@ -3,6 +3,7 @@ import { createReadStream, createWriteStream } from 'node:fs';
 import { mkdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { freeBytesOf } from '../../core/base/free-space.ts';
 import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { codedBlobError } from './blob-errors.ts';
@@ -36,8 +37,7 @@ async function* withinFreeSpace(
     uncheckedBytes += chunk.length;
     if (uncheckedBytes >= CHECKED_BYTES) {
       uncheckedBytes = 0;
-      const { bavail, bsize } = await statfs(directory);
-      if (bavail * bsize < limits.diskReserveBytes)
+      if (freeBytesOf(await statfs(directory)) < limits.diskReserveBytes)
         throw new CodedError('disk_full', 'an object that a program has sent does not fit');
     }
     yield chunk;

@@ -5,8 +5,9 @@ import type { BlobDraft, BlobStore } from '../../ports/blob-store.ts';
 import type { Clock } from '../../ports/clock.ts';
 
 interface MemoryBlob {
+  readonly hash: string;
+  readonly draft?: string;
   bytes: Buffer;
-  isComplete: boolean;
   usedMs: number;
 }
 
@@ -21,11 +22,7 @@ export class MemoryBlobStore implements BlobStore {
   }
 
   async list(): Promise<readonly StoredBlob[]> {
-    return [...this.#blobs].map(([hash, { bytes, usedMs }]) => ({
-      hash,
-      bytes: bytes.length,
-      usedMs,
-    }));
+    return [...this.#blobs.values()].map((blob) => ({ ...blob, bytes: blob.bytes.length }));
   }
 
   async freeBytes(): Promise<number> {
@@ -34,15 +31,16 @@ export class MemoryBlobStore implements BlobStore {
 
   async has(hash: string): Promise<boolean> {
     const blob = this.#blobs.get(hash);
-    if (!blob?.isComplete) return false;
+    if (!blob) return false;
     blob.usedMs = this.#clock.nowMs();
     return true;
   }
 
-  async draft(hash: string): Promise<BlobDraft> {
+  async draft(hash: string, draft: string): Promise<BlobDraft> {
     const usedMs = this.#clock.nowMs();
-    const blob = this.#blobs.get(hash) ?? { bytes: Buffer.alloc(0), isComplete: false, usedMs };
-    this.#blobs.set(hash, blob);
+    const key = keyOf(hash, draft);
+    const blob = this.#blobs.get(key) ?? { hash, draft, bytes: Buffer.alloc(0), usedMs };
+    this.#blobs.set(key, blob);
     return {
       get bytes() {
         return blob.bytes.length;
@@ -52,22 +50,28 @@ export class MemoryBlobStore implements BlobStore {
       },
       complete: async () => {
         const found = createHash('sha256').update(blob.bytes).digest('hex');
-        blob.isComplete = found === hash;
-        if (blob.isComplete) return;
-        this.#blobs.delete(hash);
-        throw new CodedError('artifact_damaged', `expected the hash ${hash}, found ${found}`);
+        this.#blobs.delete(key);
+        if (found !== hash)
+          throw new CodedError('artifact_damaged', `expected the hash ${hash}, found ${found}`);
+        this.#blobs.set(hash, { hash, bytes: blob.bytes, usedMs: this.#clock.nowMs() });
       },
       close: async () => undefined,
     };
   }
 
-  async *read(hash: string, from: number): AsyncGenerator<Uint8Array> {
-    const bytes = this.#blobs.get(hash)?.bytes.subarray(from);
+  async *read(hash: string, from: number, draft?: string): AsyncGenerator<Uint8Array> {
+    const bytes = (this.#blobs.get(hash) ?? this.#blobs.get(keyOf(hash, draft)))?.bytes.subarray(
+      from,
+    );
     if (bytes === undefined) throw new CodedError('not_found', `blob ${hash}`);
     if (bytes.length > 0) yield bytes;
   }
 
-  async remove(hash: string): Promise<void> {
-    this.#blobs.delete(hash);
+  async remove(hash: string, draft?: string): Promise<void> {
+    this.#blobs.delete(keyOf(hash, draft));
   }
+}
+
+function keyOf(hash: string, draft: string | undefined): string {
+  return draft === undefined ? hash : `${hash}.${draft}`;
 }

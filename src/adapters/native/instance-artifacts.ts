@@ -5,8 +5,9 @@
  * could change them, so it gets copies.
  */
 import { constants } from 'node:fs';
-import { chmod, copyFile, link, mkdir, readdir, rm, stat } from 'node:fs/promises';
+import { chmod, copyFile, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { linkOrCopy } from '../../formats/link-or-copy.ts';
 import type { PlacedArtifact } from '../../ports/runtime.ts';
 import { linkInWorkFolder } from './instance-files.ts';
 import type { InstanceFolders, RunAs } from './launcher.ts';
@@ -22,10 +23,13 @@ export async function provideArtifacts(
   const folder = join(own, FOLDER);
   await rm(folder, { recursive: true, force: true });
   await makeFolder(folder);
-  const provide = user === null ? copy : link;
+  const provide = user === null ? copy : linkOrCopy;
+  // An artifact at several paths is provided once, as it counts once towards the quota.
+  const names = new Map<string, string>();
   for (const [index, { path, source }] of artifacts.entries()) {
-    const name = String(index);
-    await provideAll(source, join(folder, name), provide);
+    const name = names.get(source) ?? String(index);
+    if (!names.has(source)) await provideAll(source, join(folder, name), provide);
+    names.set(source, name);
     linkInWorkFolder(work, path, join(seen.own, FOLDER, name), user);
   }
 }

@@ -7,63 +7,65 @@
  *        it, or if the user has sent all of its bytes.
  */
 
-import { createHash, type Hash } from 'node:crypto';
 import { isAllowed, type Principal } from '../../core/access/principal.ts';
 import { limits } from '../../core/base/limits.ts';
 import { artifactKind } from '../../core/kinds/artifact/kind.ts';
+import { namespaceKind } from '../../core/kinds/namespace/kind.ts';
+import type { NamespaceSpec } from '../../core/kinds/namespace/schema.ts';
 import { type BlobReference, blobOf } from '../../core/model/artifact.ts';
-import { CodedError } from '../../core/model/errors.ts';
 import { ALL_OBJECTS } from '../../core/model/object.ts';
 import type { ClientRequest, RequestRefusal } from '../../core/model/requests.ts';
+import type { Clock } from '../../ports/clock.ts';
 import type { BlobService } from '../context.ts';
+import { UnnamedUploads } from './unnamed-uploads.ts';
 import type { UserBackend } from './user-backend.ts';
 
 type Reader = Pick<UserBackend, 'objects' | 'principal' | 'resources'>;
 
 export class BlobAccess {
   readonly #blobs: Pick<BlobService, 'filesOf' | 'receive'>;
-  /** The blobs that users have sent or were shown, by `keyOf`, oldest first. */
-  readonly #known = new Set<string>();
-  readonly #uploads = new Map<string, { readonly hash: Hash; bytes: number }>();
+  readonly #clock: Clock;
+  /** By user: the hashes that the user has sent or was shown, oldest first. */
+  readonly #known = new Map<string, Set<string>>();
+  #knownCount = 0;
+  readonly #unnamed = new UnnamedUploads();
 
-  constructor(blobs: Pick<BlobService, 'filesOf' | 'receive'>) {
+  constructor(blobs: Pick<BlobService, 'filesOf' | 'receive'>, clock: Clock) {
     this.#blobs = blobs;
+    this.#clock = clock;
   }
 
   /** The user has sent the blob, or may read an object that has it. */
   allow(principal: Principal, sha256: string): void {
     if (this.#isKnown(principal, sha256)) return;
-    makeRoom(this.#known, limits.knownBlobs);
-    this.#known.add(keyOf(principal, sha256));
+    if (this.#knownCount >= limits.knownBlobs) this.#forgetOne();
+    this.#known.set(principal.name, (this.#known.get(principal.name) ?? new Set()).add(sha256));
+    this.#knownCount += 1;
   }
 
-  /** As `BlobService.receive`, but it counts only the bytes that this user has sent. */
+  /** As `BlobService.receive`. Only a user who knows the blob may skip its upload. */
   async receive(
-    principal: Principal,
+    reader: Reader,
     blob: BlobReference,
     from: number,
     piece: Uint8Array,
   ): Promise<number> {
-    if (this.#isKnown(principal, blob.sha256)) return this.#blobs.receive(blob, from, piece);
-    const key = keyOf(principal, blob.sha256);
-    const upload = this.#uploads.get(key) ?? { hash: createHash('sha256'), bytes: 0 };
-    if (from !== upload.bytes) return upload.bytes;
-    this.#uploads.delete(key);
-    const bytes = from + piece.length;
-    upload.hash.update(piece);
-    if (bytes >= blob.bytes && upload.hash.copy().digest('hex') !== blob.sha256)
-      throw new CodedError('artifact_damaged', `the bytes do not have the hash ${blob.sha256}`);
-    let stored = await this.#blobs.receive(blob, from, piece);
-    // An earlier upload has ended in the middle of this piece.
-    if (stored > from && stored < bytes)
-      stored = await this.#blobs.receive(blob, stored, piece.subarray(stored - from));
-    if (stored < bytes) return 0; // the store has dropped the beginning
-    if (bytes >= blob.bytes) this.allow(principal, blob.sha256);
-    else {
-      makeRoom(this.#uploads, limits.blobUploads);
-      this.#uploads.set(key, { hash: upload.hash, bytes });
-    }
-    return bytes;
+    const { principal } = reader;
+    this.#unnamed.add(principal.name, blob, this.#clock.elapsedMs(), () => diskQuotaOf(reader));
+    const maySkip = this.#isKnown(principal, blob.sha256);
+    const sender = { name: `user ${principal.name}`, maySkip };
+    const received = await this.#blobs.receive(blob, from, piece, sender);
+    if (received === blob.bytes) this.allow(principal, blob.sha256);
+    return received;
+  }
+
+  /** The orchestrator has accepted this request. */
+  async noteNamed(principal: Principal, request: ClientRequest): Promise<void> {
+    if (request.type === 'setObjects') this.#unnamed.remove(principal.name, request.objects);
+    if (request.type !== 'applyResource' || request.kind !== artifactKind.kind) return;
+    const blob = request.spec as BlobReference; // parsed with the schema of its kind
+    const files = blob.folder ? await this.#blobs.filesOf(blob).catch(() => []) : [];
+    this.#unnamed.remove(principal.name, [blob, ...files]);
   }
 
   /** Null: the user may name all blobs in this request. */
@@ -97,7 +99,16 @@ export class BlobAccess {
   }
 
   #isKnown(principal: Principal, sha256: string): boolean {
-    return seesAll(principal) || this.#known.has(keyOf(principal, sha256));
+    return seesAll(principal) || this.#known.get(principal.name)?.has(sha256) === true;
+  }
+
+  /** Takes it from the user who has the most, so that one user cannot displace the others. */
+  #forgetOne(): void {
+    const [name, hashes] = [...this.#known].reduce((a, b) => (b[1].size > a[1].size ? b : a));
+    const [oldest = ''] = hashes;
+    hashes.delete(oldest);
+    if (hashes.size === 0) this.#known.delete(name);
+    this.#knownCount -= 1;
   }
 }
 
@@ -105,11 +116,12 @@ function seesAll(principal: Principal): boolean {
   return isAllowed(principal, 'objects.read');
 }
 
-function keyOf({ name }: Principal, sha256: string): string {
-  return `${sha256} ${name}`;
-}
-
-function makeRoom(entries: Set<string> | Map<string, unknown>, limit: number): void {
-  const [oldest = ''] = entries.keys();
-  if (entries.size >= limit) entries.delete(oldest);
+/** The sum over the namespaces to which the user may write. Infinite if one has no disk quota. */
+function diskQuotaOf(reader: Reader): number {
+  if (isAllowed(reader.principal, 'objects.write')) return Number.POSITIVE_INFINITY;
+  let bytes = 0;
+  for (const { name, spec } of reader.resources(namespaceKind))
+    if (isAllowed(reader.principal, 'objects.write', { namespace: name, level: 0 }))
+      bytes += (spec as NamespaceSpec).quota?.disk ?? Number.POSITIVE_INFINITY;
+  return bytes;
 }

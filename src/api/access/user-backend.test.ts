@@ -102,6 +102,32 @@ describe('blobs (AC12)', () => {
     await send({ method: 'PUT', path: path.replace('from=0', 'from=5'), body: text.slice(5) });
     expect((await send({ method: 'POST', path: '/v1/objects', body: claim })).status).toBe(200);
   });
+
+  test('uploads without a name are limited by the disk quota, until they get one', async () => {
+    const setQuota = (quota: object) =>
+      teams.as('admin')({
+        method: 'PUT',
+        path: `/v1/namespaces/${OWN.namespace}`,
+        body: {
+          apiVersion: 'tendril/v1',
+          kind: 'Namespace',
+          metadata: { name: OWN.namespace },
+          spec: { quota },
+        },
+      });
+    const begin = async (digit: string, bytes: number) =>
+      (await asDeveloper('PUT', `/v1/blobs/${digit.repeat(64)}?bytes=${bytes}&from=0`, 'x')).text;
+    expect((await setQuota({ disk: '1Mi' })).status).toBe(200);
+    const sha256 = createHash('sha256').update('named').digest('hex');
+    await asDeveloper('PUT', `/v1/blobs/${sha256}?bytes=5&from=0`, 'named');
+    expect(await begin('1', 6 * 2 ** 20 - 4096)).toBe('{"received":1}');
+    expect(await begin('2', 2)).toContain('quota_exceeded');
+    const objects = [{ key: 'team-a:named', sha256, bytes: 5 }];
+    expect((await asDeveloper('POST', '/v1/objects', { objects })).status).toBe(200);
+    expect(await begin('2', 2)).toBe('{"received":1}');
+    await setQuota({});
+    expect(await begin('3', 2 ** 30)).toBe('{"received":1}');
+  });
 });
 
 describe('requests that go down', () => {

@@ -306,7 +306,9 @@ export class UserBackend implements Omit<Backend, Internal> {
     // Otherwise a user could read the answer to another user's request, or suppress the request.
     const isShared = idempotencyKey === undefined || this.#may('system.write');
     const key = isShared ? idempotencyKey : `${this.principal.name} ${idempotencyKey}`;
-    return this.#backend.submit(request, key, this.#init.sender());
+    const outcome = await this.#backend.submit(request, key, this.#init.sender());
+    if (outcome.ok) await this.#blobAccess?.noteNamed(this.principal, request);
+    return outcome;
   }
 
   /** The request names the user, and the cluster checks it. Rejects with a CodedError. */

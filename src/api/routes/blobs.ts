@@ -44,13 +44,16 @@ function userRoutes(api: Api, context: RouteContext, blobs: BlobService): void {
         querystring: blobQuerySchema,
         response: { 200: blobProgressSchema },
       },
-      config: { permission: 'objects.write', errors: [...errors, 'too_large', 'too_slow'] },
+      config: {
+        permission: 'objects.write',
+        errors: [...errors, 'too_large', 'too_slow', 'quota_exceeded', 'limit_reached'],
+      },
     },
     async (request) => {
       const piece = request.body ?? Buffer.alloc(0);
       if (!Buffer.isBuffer(piece)) throw invalid('Content-Type', `expected ${PIECE_TYPE}`);
       const { blob, from } = wanted(request);
-      return { received: await access.receive(request.principal, blob, from, piece) };
+      return { received: await access.receive(request.backend, blob, from, piece) };
     },
   );
 

@@ -66,8 +66,10 @@ async function send(
         typeof bytes === 'string'
           ? await readPiece(file, at)
           : bytes.subarray(at, at + limits.blobPieceBytes);
-      if (piece.length === 0 && blob.bytes > 0)
-        throw new CodedError('artifact_damaged', `${String(bytes)} has changed while it was sent`);
+      if (piece.length === 0 && blob.bytes > 0) {
+        const what = typeof bytes === 'string' ? bytes : `blob ${blob.sha256}`;
+        throw new CodedError('artifact_damaged', `${what} has changed while it was sent`);
+      }
       const received = await client.send(blob, at, piece);
       sent(received - at);
       at = received;

@@ -9,7 +9,7 @@ const stored = [
   { hash: 'used', bytes: 40, usedMs: 0 },
   { hash: 'middle', bytes: 40, usedMs: 20 },
 ];
-const isUsed = (hash: string) => hash === 'used';
+const isUsed = ({ hash }: { readonly hash: string }) => hash === 'used';
 
 test.each([
   ['nothing while there is room', 10, 1_000, LIMITS, []],
@@ -24,11 +24,11 @@ test.each([
   ['nothing if all of it would not be enough', 200, 10, LIMITS, null],
 ])('removes %s', (_, neededBytes, freeBytes, limits, removed) => {
   const space = { stored, isUsed, freeBytes, nowMs: 100 };
-  expect(makeRoom(neededBytes, space, limits)).toEqual(removed);
+  expect(makeRoom(neededBytes, space, limits)?.map(({ hash }) => hash) ?? null).toEqual(removed);
 });
 
 test('keeps a blob for a while after its last use', () => {
   const space = { stored, isUsed, freeBytes: 0, nowMs: 22 };
-  expect(makeRoom(30, space, LIMITS)).toEqual(['old']);
+  expect(makeRoom(30, space, LIMITS)).toMatchObject([{ hash: 'old' }]);
   expect(makeRoom(31, space, LIMITS)).toBeNull();
 });

@@ -1,6 +1,8 @@
 /** Chooses the blobs that a machine removes to make room for another one (ADR 0030, Z3). */
 export interface StoredBlob {
   readonly hash: string;
+  /** Set for an incomplete blob: the name of its draft. */
+  readonly draft?: string | undefined;
   readonly bytes: number;
   /** When it was used last. */
   readonly usedMs: number;
@@ -8,7 +10,7 @@ export interface StoredBlob {
 
 export interface DiskSpace {
   readonly stored: readonly StoredBlob[];
-  readonly isUsed: (hash: string) => boolean;
+  readonly isUsed: (blob: StoredBlob) => boolean;
   readonly freeBytes: number;
   readonly nowMs: number;
 }
@@ -27,18 +29,18 @@ export function makeRoom(
   neededBytes: number,
   { freeBytes, isUsed, nowMs, stored }: DiskSpace,
   { blobCacheBytes, blobKeptMs, diskReserveBytes }: SpaceLimits,
-): readonly string[] | null {
+): readonly StoredBlob[] | null {
   const unused = stored
-    .filter(({ hash, usedMs }) => !isUsed(hash) && usedMs + blobKeptMs <= nowMs)
+    .filter((blob) => !isUsed(blob) && blob.usedMs + blobKeptMs <= nowMs)
     .sort((a, b) => a.usedMs - b.usedMs);
   let unusedBytes = unused.reduce((sum, { bytes }) => sum + bytes, 0);
   let lackingBytes = neededBytes + diskReserveBytes - freeBytes;
-  const removed: string[] = [];
-  for (const { bytes, hash } of unused) {
+  const removed: StoredBlob[] = [];
+  for (const blob of unused) {
     if (lackingBytes <= 0 && unusedBytes <= blobCacheBytes) break;
-    removed.push(hash);
-    lackingBytes -= bytes;
-    unusedBytes -= bytes;
+    removed.push(blob);
+    lackingBytes -= blob.bytes;
+    unusedBytes -= blob.bytes;
   }
   return lackingBytes > 0 ? null : removed;
 }

@@ -16,7 +16,13 @@ export const artifactLimits = {
   blobBytes: 64 * 1024 ** 3,
   /** Files in the folder of one artifact. Protects the memory, which holds their list. */
   artifactFiles: 10_000,
-  /** The list of these files. Protects the memory of all who read it. */
+  /** Subfolders in it. Protects the disks of nodes, which create them for each instance. */
+  artifactFolders: 10_000,
+  /** How deep its subfolders nest. Protects the same. */
+  artifactDepth: 32,
+  /** What a file or a subfolder counts at least. Protects disks and quotas from empty files. */
+  blockBytes: 4096,
+  /** The list of the files of an artifact. Protects the memory of all who read it. */
   artifactListBytes: 4 * 1024 * 1024,
   /** Artifacts of one service. Protects the messages to nodes. */
   serviceArtifacts: 32,
@@ -41,8 +47,6 @@ export const artifactLimits = {
   blobFetches: 4,
   /** Files for which an orchestrator remembers that a user has sent them. Protects its memory. */
   knownBlobs: 50_000,
-  /** Unfinished uploads of users whose roles are limited to namespaces. Protects the same. */
-  blobUploads: 1_000,
   /**
    * What all readers of stored files get in one piece each, together. Protects the memory of an
    * orchestrator when all of its children fetch a file at once.

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { readFolder, writeFolder } from './artifact.ts';
+import { limits } from '../base/limits.ts';
+import { diskBytesOfFolder, readFolder, writeFolder } from './artifact.ts';
 
 const sha256 = 'ab'.repeat(32);
 
@@ -19,3 +20,18 @@ test.each(['/etc/passwd', '../a', 'a/../../b', 'a//b', 'a/', '.', '', 'a\0b'])(
     expect(() => readFolder(list)).toThrow('its list of files is not valid');
   },
 );
+
+const file = (path: string, bytes = 0) => ({ path, bytes, sha256: '0'.repeat(64) });
+
+test('a folder counts whole blocks for its files, and one for each subfolder', () => {
+  const files = [file('a/b/empty'), file('a/small', 1), file('large', limits.blockBytes + 1)];
+  expect(diskBytesOfFolder(files)).toBe(6 * limits.blockBytes);
+});
+
+test('subfolders are limited in depth and in number', () => {
+  const nested = (depth: number) => [file(`${'a/'.repeat(depth)}f`)];
+  expect(() => diskBytesOfFolder(nested(limits.artifactDepth))).not.toThrow();
+  expect(() => diskBytesOfFolder(nested(limits.artifactDepth + 1))).toThrow('deep');
+  const many = Array.from({ length: limits.artifactFolders / 2 + 1 }, (_, n) => file(`${n}/a/f`));
+  expect(() => diskBytesOfFolder(many)).toThrow('subfolders');
+});

@@ -23,6 +23,13 @@ export const blobReferenceSchema = z.strictObject({
 });
 export type BlobReference = z.output<typeof blobReferenceSchema>;
 
+/** A client that uploads a blob. */
+export interface BlobSender {
+  readonly name: string;
+  /** Whether it may learn that the blob is stored already, and so skip the upload. */
+  readonly maySkip: boolean;
+}
+
 /** A blob that is a file. */
 export const fileBlobSchema = z.strictObject({ sha256: hashSchema, bytes: blobBytesSchema });
 export type FileBlob = z.output<typeof fileBlobSchema>;
@@ -64,6 +71,32 @@ export function readFolder(text: string): readonly FolderFile[] {
   const folder = folderSchema.safeParse(parseJson(text));
   if (!folder.success) throw new CodedError('artifact_damaged', 'its list of files is not valid');
   return folder.data.files;
+}
+
+/** The paths of all subfolders, each after its parent. Throws `too_large` above the limits. */
+export function subfoldersOf(files: readonly FolderFile[]): ReadonlySet<string> {
+  const folders = new Set<string>();
+  for (const { path } of files) {
+    for (let at = path.indexOf('/'), depth = 1; at >= 0; at = path.indexOf('/', at + 1)) {
+      if (depth++ > limits.artifactDepth)
+        throw new CodedError('too_large', `subfolders nest more than ${limits.artifactDepth} deep`);
+      folders.add(path.slice(0, at));
+    }
+    if (folders.size > limits.artifactFolders)
+      throw new CodedError('too_large', `more than ${limits.artifactFolders} subfolders`);
+  }
+  return folders;
+}
+
+/** What a file of this size takes on a disk: whole blocks, and one even if the file is empty. */
+export function diskBytesOf(bytes: number, blockBytes: number = limits.blockBytes): number {
+  return Math.max(1, Math.ceil(bytes / blockBytes)) * blockBytes;
+}
+
+/** What a folder with these files takes on a disk, including its subfolders. */
+export function diskBytesOfFolder(files: readonly FolderFile[]): number {
+  const folderBytes = subfoldersOf(files).size * limits.blockBytes;
+  return files.reduce((sum, { bytes }) => sum + diskBytesOf(bytes), folderBytes);
 }
 
 export function blobOf({ sha256, bytes }: FileBlob): BlobReference {
