@@ -17,6 +17,7 @@ python3:python3
 redis-server:redis-server
 iptables:iptables
 nft:nftables
+faketime:faketime
 ip:iproute2
 setpriv:util-linux
 dig:bind9-dnsutils

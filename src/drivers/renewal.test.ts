@@ -41,13 +41,14 @@ class TimerQueue {
   }
 }
 
-function start(renew: () => Promise<Validity>, validity: Validity) {
+function start(renew: () => Promise<Validity>, validity: Validity, checkMs = DAY_MS / 4) {
   const clock = new TimerQueue();
   const failures: unknown[] = [];
   const random = new Prng(7);
   const renewal = new Renewal(
     { clock, random, renew, onFailure: (error) => failures.push(error) },
     validity,
+    checkMs,
   );
   renewal.start();
   return { clock, renewal, failures };
@@ -59,9 +60,9 @@ describe('renewal', () => {
     const { clock } = start(
       async () => {
         renewedAtMs.push(clock.now);
-        return { notBeforeMs: clock.now, notAfterMs: clock.now + 90 * DAY_MS };
+        return { issuedAtMs: clock.now, notAfterMs: clock.now + 90 * DAY_MS };
       },
-      { notBeforeMs: 0, notAfterMs: 90 * DAY_MS },
+      { issuedAtMs: 0, notAfterMs: 90 * DAY_MS },
     );
     await clock.runUntil(() => renewedAtMs.length === 10);
     const gapsMs = renewedAtMs.map((atMs, i) => atMs - (renewedAtMs[i - 1] ?? 0));
@@ -77,9 +78,9 @@ describe('renewal', () => {
       async () => {
         tries++;
         if (clock.now < 80 * DAY_MS) throw new Error('parent is away');
-        return { notBeforeMs: clock.now, notAfterMs: clock.now + 90 * DAY_MS };
+        return { issuedAtMs: clock.now, notAfterMs: clock.now + 90 * DAY_MS };
       },
-      { notBeforeMs: 0, notAfterMs: 90 * DAY_MS },
+      { issuedAtMs: 0, notAfterMs: 90 * DAY_MS },
     );
     await clock.runUntil(() => clock.now >= 80 * DAY_MS && failures.length === tries - 1);
     expect(failures.length).toBeGreaterThan(24);
@@ -91,9 +92,9 @@ describe('renewal', () => {
     const { clock } = start(
       async () => {
         renewals++;
-        return { notBeforeMs: 0, notAfterMs: clock.now + 1 };
+        return { issuedAtMs: 0, notAfterMs: clock.now + 1 };
       },
-      { notBeforeMs: 0, notAfterMs: 90 * DAY_MS },
+      { issuedAtMs: 0, notAfterMs: 90 * DAY_MS },
     );
     clock.now = 100 * DAY_MS;
     const startedMs = clock.now;
@@ -105,7 +106,7 @@ describe('renewal', () => {
   it('leaves a third of a short lifetime for retries, also if the certificate is dated back', async () => {
     const lifetimeMs = 12_000;
     const issue = (nowMs: number) => ({
-      notBeforeMs: nowMs - CLOCK_SKEW_MAX_MS,
+      issuedAtMs: nowMs - CLOCK_SKEW_MAX_MS,
       notAfterMs: nowMs + lifetimeMs,
     });
     const renewedAtMs: number[] = [];
@@ -121,9 +122,25 @@ describe('renewal', () => {
     }
   });
 
+  it('renews within seconds when the clock is set from 1970 to the current date', async () => {
+    const clock = new TimerQueue();
+    let stepMs = 0;
+    clock.nowMs = () => clock.now + stepMs;
+    let isRenewed = false;
+    const renew = async () => {
+      isRenewed = true;
+      return { issuedAtMs: stepMs, notAfterMs: stepMs + 90 * DAY_MS };
+    };
+    const components = { clock, random: new Prng(7), renew, onFailure: () => undefined };
+    new Renewal(components, { issuedAtMs: 0, notAfterMs: 90 * DAY_MS }).start();
+    stepMs = Date.UTC(2026, 0);
+    await clock.runUntil(() => isRenewed);
+    expect(clock.now).toBeLessThanOrEqual(5_000);
+  });
+
   it('stops', () => {
     const { clock, renewal } = start(() => Promise.reject(new Error('never')), {
-      notBeforeMs: 0,
+      issuedAtMs: 0,
       notAfterMs: DAY_MS,
     });
     renewal.stop();

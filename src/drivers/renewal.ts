@@ -3,15 +3,12 @@ import type { Random } from '../core/base/prng.ts';
 import { renewAtMs, renewRetryDelayMs, type Validity } from '../core/model/renewal.ts';
 import type { Clock } from '../ports/clock.ts';
 
-/**
- * A timer can run for 24.8 days at most. More frequent checks also notice when the clock has been
- * set.
- */
-const CHECK_INTERVAL_MS = 6 * 3_600_000;
+/** Timers do not notice when the clock is set, so the date is compared this often. */
+const CHECK_INTERVAL_MS = 5_000;
 
 /**
- * The minimum between two renewals. If the authority is about to expire, so are its new
- * certificates, and each is due at once.
+ * The minimum between two renewals. If the clock of the issuer is behind, each new certificate may
+ * be due at once.
  */
 const PAUSE_MS = 5_000;
 
@@ -26,11 +23,20 @@ export interface RenewalComponents {
 export class Renewal {
   readonly #components: RenewalComponents;
   readonly #jitter: number;
+  readonly #checkIntervalMs: number;
   #validity: Validity;
+  /** In elapsed time. No attempt begins earlier. */
+  #pausedUntilMs = 0;
+  #failures = 0;
   #cancelTimer: () => void = () => undefined;
   #isStopped = false;
 
-  constructor(components: RenewalComponents, validity: Validity) {
+  constructor(
+    components: RenewalComponents,
+    validity: Validity,
+    checkIntervalMs = CHECK_INTERVAL_MS,
+  ) {
+    this.#checkIntervalMs = checkIntervalMs;
     this.#components = components;
     this.#jitter = components.random.next();
     this.#validity = validity;
@@ -47,13 +53,15 @@ export class Renewal {
   }
 
   #leftMs(): number {
-    return renewAtMs(this.#validity, this.#jitter) - this.#components.clock.nowMs();
+    const { clock } = this.#components;
+    const dueInMs = renewAtMs(this.#validity, this.#jitter) - clock.nowMs();
+    return Math.max(dueInMs, this.#pausedUntilMs - clock.elapsedMs());
   }
 
   #checkAfter(delayMs: number): void {
     if (this.#isStopped) return;
     this.#cancelTimer = this.#components.clock.startTimer(
-      Math.max(0, Math.min(delayMs, CHECK_INTERVAL_MS)),
+      Math.max(0, Math.min(delayMs, this.#checkIntervalMs)),
       () => this.#check(),
     );
   }
@@ -68,13 +76,20 @@ export class Renewal {
     const { clock, random, renew, onFailure } = this.#components;
     try {
       const { notAfterMs } = await renew();
-      // Authorities date certificates back, because clocks differ. Counted from that date, a
-      // certificate of a few minutes would be due too late or at once.
-      this.#validity = { notBeforeMs: clock.nowMs(), notAfterMs };
-      this.#checkAfter(Math.max(PAUSE_MS, this.#leftMs()));
+      // Counted by this machine's clock, which may differ from the issuer's.
+      this.#validity = { issuedAtMs: clock.nowMs(), notAfterMs };
+      this.#pausedUntilMs = clock.elapsedMs() + PAUSE_MS;
+      this.#failures = 0;
     } catch (error) {
       onFailure(error);
-      this.#checkAfter(renewRetryDelayMs(this.#validity, clock.nowMs(), random.next()));
+      const pauseMs = renewRetryDelayMs(
+        this.#validity,
+        clock.nowMs(),
+        random.next(),
+        ++this.#failures,
+      );
+      this.#pausedUntilMs = clock.elapsedMs() + pauseMs;
     }
+    this.#checkAfter(this.#leftMs());
   }
 }

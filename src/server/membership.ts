@@ -10,7 +10,7 @@ import type { Tunnel } from '../adapters/streams/tunnel.ts';
 import type { HttpsCall } from '../adapters/tls/call.ts';
 import { makeKey } from '../adapters/tls/certificate-request.ts';
 import { type ChildIdentity, dialOptions } from '../adapters/tls/dial.ts';
-import { validityOf } from '../adapters/tls/fingerprint.ts';
+import { checkNotExpired, validityOf } from '../adapters/tls/fingerprint.ts';
 import { Addresses } from '../core/base/addresses.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ChildKind } from '../core/model/membership.ts';
@@ -287,9 +287,10 @@ class RenewedIdentity {
   }
 
   async #renew(): Promise<Validity> {
-    const { store, logger } = this.#components;
+    const { clock, store, logger } = this.#components;
     const { renewAtParent } = await import('../adapters/tls/join-client.ts');
     const renewed = await tryEach(this.#replicas.all, (url) => renewAtParent(url, this.#present));
+    checkNotExpired(renewed.certificatePem, clock.nowMs());
     this.#present = renewed;
     await writeText(store, CERTIFICATE, renewed.certificatePem);
     const validity = validityOf(renewed.certificatePem);

@@ -10,7 +10,7 @@ import * as z from 'zod/mini';
 import { Authority, makeAuthority } from '../adapters/tls/authority.ts';
 import { makeCertificateRequest, makeKey } from '../adapters/tls/certificate-request.ts';
 import type { ChildIdentity } from '../adapters/tls/dial.ts';
-import { publicKeyFingerprint, validityOf } from '../adapters/tls/fingerprint.ts';
+import { checkNotExpired, publicKeyFingerprint, validityOf } from '../adapters/tls/fingerprint.ts';
 import { openSealed, sealFor } from '../adapters/tls/sealing.ts';
 import { coversNames } from '../adapters/tls/server-names.ts';
 import { VoterCipher } from '../adapters/tls/voter-cipher.ts';
@@ -180,11 +180,15 @@ export class ReplicaIdentity {
   ): Promise<void> {
     const { id, name, lifetimeMs } = this.#init;
     const { request } = this;
+    // A machine that boots in 1970 with a new address must not sign an expired certificate.
+    const signedAtMs = Math.max(nowMs, this.#issued ? this.validity.issuedAtMs : 0);
+    const own = { ...request, id, name, nowMs: signedAtMs, lifetimeMs };
     const issued = this.#authority
-      ? await issueCertificates(this.#authority, { ...request, id, name, nowMs, lifetimeMs })
+      ? await issueCertificates(this.#authority, own)
       : await (
           askVoter ?? (() => Promise.reject(new CodedError('unavailable', 'no voter can be asked')))
         )(request);
+    checkNotExpired(issued.certificatePem, nowMs);
     await storeCertificates(this.#store, issued);
     this.#issued = issued;
   }

@@ -6,8 +6,8 @@ import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { validityOf } from '../../src/adapters/tls/fingerprint.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
-import { TendrilProcess } from '../rig/tendril-process.ts';
 
 /** A certificate must outlast the restart of three processes on a busy machine. */
 const LIFETIME_S = 60;
@@ -60,7 +60,9 @@ test('certificates are renewed before they expire; links and instances are not i
     ),
   );
   for (const [index, now] of renewed.entries())
-    expect(Date.parse(now.validFrom)).toBeLessThan(Date.parse(first[index]?.validTo ?? ''));
+    expect(validityOf(now.toString()).issuedAtMs).toBeLessThan(
+      Date.parse(first[index]?.validTo ?? ''),
+    );
 
   // After the first certificates have expired, new connections need the renewed ones.
   const pastMs = Math.max(missed, ...first.map(({ validTo }) => Date.parse(validTo))) + 1_000;
@@ -99,29 +101,10 @@ test('certificates are renewed before they expire; links and instances are not i
 
   await site.node('garching-2').start();
   await site.until(
-    'the node that slept is told',
-    () =>
-      site
-        .node('garching-2')
-        .log.some(({ problem }) => String(problem).includes('(certificate_refused)')),
-    10_000,
-  );
-  await site.node('garching-2').stop();
-  const url = `https://127.0.0.1:${site.cluster('garching').port}`;
-  const awake = new TendrilProcess({
-    name: 'garching-2',
-    directory: site.node('garching-2').directory,
-    port: null,
-    link: null,
-    firstFlags: [],
-    flags: ['--join', url, '--token', await site.token('garching', 'worker')],
-    env: site.env,
-  });
-  site.processes.set('garching-2', awake);
-  await awake.start();
-  await site.until(
-    'it is back, with a new token',
-    async () => (await site.api('garching').child('node', 'garching-2')).state === 'ready',
+    'the node that slept is back, with a new certificate',
+    async () =>
+      (await site.api('garching').child('node', 'garching-2')).state === 'ready' &&
+      Date.parse((await certificate('garching-2', 'member.pem')).validTo) > missed,
     10_000,
   );
 });

@@ -26,10 +26,6 @@ async function certificate(name: string): Promise<X509Certificate> {
   return new X509Certificate(await readFile(join(group.site.directory, name, 'documents', file)));
 }
 
-/**
- * No voter renews a certificate of a learner that has expired. So this does not hide a late
- * renewal.
- */
 function hasValidCertificate(name: string): Promise<unknown> {
   return group.site.until(
     `${name} has a valid certificate`,

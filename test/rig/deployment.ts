@@ -162,7 +162,7 @@ export class Deployment {
       firstFlags: [...listen, ...publicUrl, ...joining],
       flags,
     });
-    await this.#enter(one, name);
+    await this.enter(one, name);
     return one;
   }
 
@@ -224,7 +224,7 @@ export class Deployment {
       flags: [...this.#capacity(), ...flags],
     });
     // Its users have their tokens from the first replica, and so has the test.
-    await this.#enter(one, at);
+    await this.enter(one, at);
     return one;
   }
 
@@ -257,7 +257,7 @@ export class Deployment {
   /**
    * A client for this orchestrator, with the token of `like`, and a context for the command line.
    */
-  async #enter({ name, port, place }: TendrilProcess, like: string): Promise<void> {
+  async enter({ name, port, place }: TendrilProcess, like: string): Promise<void> {
     if (port === null) return;
     const server = `https://127.0.0.1:${place ? await place.entrance(port) : port}`;
     const context = { ...(await this.#context(like)), name, server, servers: [server] };

@@ -196,7 +196,7 @@ test('certificates of non-members are refused by every route', async () => {
   const identities = {
     'of another deployment': await identityBy(await makeAuthority(nowMs), nowMs),
     'that has expired': await identityBy(own, nowMs - 365 * dayMs),
-    'that is not valid yet': await identityBy(own, nowMs + 10 * dayMs),
+    'from a clock that is ahead': await identityBy(own, nowMs + 10 * dayMs),
     'signed by a worker': await identityBy(
       { caPem: mallory?.certificatePem ?? '', caKeyPem: mallory?.keyPem ?? '' },
       nowMs,

@@ -85,12 +85,25 @@ test('an image that was pulled goes some time after its last container (D5)', as
   await pass(2);
   await shutDown();
   await boot();
-  cleaner.keepFor(3 * HOUR_MS);
-  await pass(1);
+  cleaner.keepFor(16 * HOUR_MS); // the two hours before the restart count
+  await pass(14);
   expect(await has(image)).toBe(true);
   await pass(1);
   expect(await has(image)).toBe(false);
   await start(image); // pulls it again
+});
+
+test('a boot with a clock that is a year ahead removes no image at once', async () => {
+  cleaner.keepFor(7 * 24 * HOUR_MS);
+  await start(image);
+  await runtime.remove('a-1');
+  await pass(1);
+  await shutDown();
+  clock.advance(365 * 24 * HOUR_MS);
+  await boot();
+  cleaner.keepFor(7 * 24 * HOUR_MS);
+  await pass(3);
+  expect(await has(image)).toBe(true);
 });
 
 test('images stay that the user has built, also under the name of a pulled one (D5)', async () => {

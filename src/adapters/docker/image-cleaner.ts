@@ -4,6 +4,7 @@
  *  D5. An image is removed only if this node has pulled or loaded it, and if no container of the
  *      engine uses it. Containers that have ended or that tendril has not started count as well.
  */
+import { ClockProbation } from '../../core/base/deadlines.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import { EngineApi } from './engine-api.ts';
@@ -21,6 +22,7 @@ export interface ImageCleanerComponents {
 export class ImageCleaner {
   readonly #components: ImageCleanerComponents;
   readonly #engine: EngineApi;
+  readonly #probation = new ClockProbation(CHECK_MS);
   /** Null: images stay for ever. */
   #retentionMs: number | null = null;
   #cancelTimer: (() => void) | null = null;
@@ -60,15 +62,17 @@ export class ImageCleaner {
 
   async #clean(retentionMs: number): Promise<void> {
     const { clock, images } = this.#components;
+    const nowMs = clock.nowMs();
+    this.#probation.note(nowMs);
     const pulled = await images.all();
     if (pulled.size === 0) return;
     const used = new Set((await this.#engine.listContainers()).map(({ ImageID }) => ImageID));
-    const nowMs = clock.nowMs();
     for (const [name, image] of [...pulled]) {
       const { id, unusedSinceMs } = image;
       if (used.has(id)) await images.noteUse(name);
       else if (unusedSinceMs === null) await images.put(name, { ...image, unusedSinceMs: nowMs });
-      else if (nowMs - unusedSinceMs >= retentionMs) await this.#remove(name, image);
+      else if (nowMs - unusedSinceMs >= retentionMs && this.#probation.allows(retentionMs))
+        await this.#remove(name, image);
     }
   }
 

@@ -135,7 +135,8 @@ export class BrokerLink {
       return;
     }
     session.unacknowledged += 1;
-    if (session.cancelWatch === null) this.#watchSilence(session, this.#components.clock.nowMs());
+    if (session.cancelWatch === null)
+      this.#watchSilence(session, this.#components.clock.elapsedMs());
     const sentMs = this.#components.clock.elapsedMs();
     session.client.publish(topic, payload, { qos: 1, retain }, (error) => {
       session.unacknowledged -= 1;
@@ -151,11 +152,11 @@ export class BrokerLink {
   #watchSilence(session: Session, fromMs: number): void {
     const { clock } = this.#components;
     const silenceMs = this.#options.addresses.isOnly ? SILENCE_MS : SILENCE_OF_SEVERAL_MS;
-    const leftMs = Math.max(session.heardAtMs, fromMs) + silenceMs - clock.nowMs();
+    const leftMs = Math.max(session.heardAtMs, fromMs) + silenceMs - clock.elapsedMs();
     session.cancelWatch = clock.startTimer(leftMs, () => {
       session.cancelWatch = null;
       if (this.#session !== session || session.unacknowledged === 0) return;
-      if (clock.nowMs() - Math.max(session.heardAtMs, fromMs) >= silenceMs)
+      if (clock.elapsedMs() - Math.max(session.heardAtMs, fromMs) >= silenceMs)
         this.#fellSilent(session);
       else this.#watchSilence(session, fromMs);
     });
@@ -219,7 +220,7 @@ export class BrokerLink {
       client,
       transport,
       openedAtMs: null,
-      heardAtMs: this.#components.clock.nowMs(),
+      heardAtMs: this.#components.clock.elapsedMs(),
       unacknowledged: 0,
       roundTripsMs: [],
       cancelWatch: null,
@@ -228,7 +229,7 @@ export class BrokerLink {
     };
     this.#session = session;
     transport.stream.on('data', () => {
-      session.heardAtMs = this.#components.clock.nowMs();
+      session.heardAtMs = this.#components.clock.elapsedMs();
     });
     this.#watchDial(session, addresses.connectMs);
     client.on('connect', () => this.#subscribe(session));
@@ -273,7 +274,7 @@ export class BrokerLink {
         return;
       }
       this.#cancelTimer();
-      session.openedAtMs = this.#components.clock.nowMs();
+      session.openedAtMs = this.#components.clock.elapsedMs();
       this.#problems.clear();
       this.#options.addresses.succeeded();
       this.#listener.opened();
@@ -298,7 +299,7 @@ export class BrokerLink {
     const next = this.#nextStep(session);
     session.client.end(true);
     if (this.#wanted) this.#cancelTimer = clock.startTimer(next.pauseMs, () => this.#dial());
-    const silentMs = clock.nowMs() - session.heardAtMs;
+    const silentMs = clock.elapsedMs() - session.heardAtMs;
     if (session.openedAtMs !== null) this.#listener.closed(reason, silentMs);
     else if (next.isRoundOver) this.#roundFailed(silentMs);
   }
@@ -306,7 +307,7 @@ export class BrokerLink {
   #nextStep({ openedAtMs, fellSilent, transport }: Session): NextAddress {
     const { addresses } = this.#options;
     if (openedAtMs === null) return addresses.failed(transport.leader());
-    if (this.#components.clock.nowMs() - openedAtMs < LASTING_MS) return addresses.lostEarly();
+    if (this.#components.clock.elapsedMs() - openedAtMs < LASTING_MS) return addresses.lostEarly();
     return fellSilent ? addresses.timedOut() : addresses.lost();
   }
 

@@ -28,14 +28,13 @@ describe('authority', () => {
     keyPem = await makeKey();
   });
 
-  it('signs itself, for ten years, valid five minutes ago already', () => {
+  it('signs itself, for any date that a clock may show', () => {
     const ca = new X509Certificate(documents.caPem);
     expect(ca.ca).toBe(true);
     expect(ca.verify(ca.publicKey)).toBe(true);
     expect(authority.caFingerprint).toBe(ca.fingerprint256.replaceAll(':', '').toLowerCase());
-    const { notBeforeMs, notAfterMs } = validityOf(documents.caPem);
-    expect(notBeforeMs).toBe(NOW_MS - 300_000);
-    expect(new Date(notAfterMs).getUTCFullYear()).toBe(2036);
+    expect(Date.parse(ca.validFrom)).toBe(0);
+    expect(new Date(ca.validTo).getUTCFullYear()).toBe(9999);
   });
 
   it('gives a child a certificate for clients only, in its own name, for its own key', async () => {
@@ -52,8 +51,9 @@ describe('authority', () => {
     expect(certificate.ca).toBe(false);
     expect(certificate.verify(new X509Certificate(documents.caPem).publicKey)).toBe(true);
     expect(publicKeyFingerprint(certificate)).toBe(keyFingerprint(keyPem));
+    expect(Date.parse(certificate.validFrom)).toBe(0);
     expect(validityOf(pem)).toEqual({
-      notBeforeMs: NOW_MS - 300_000,
+      issuedAtMs: NOW_MS,
       notAfterMs: NOW_MS + CERTIFICATE_LIFETIME_MS,
     });
   });
@@ -76,7 +76,7 @@ describe('authority', () => {
       name: 'n1',
       kind: 'node',
       nowMs: NOW_MS,
-      lifetimeMs: 1e13,
+      lifetimeMs: 1e15,
     });
     expect(validityOf(pem).notAfterMs).toBe(validityOf(documents.caPem).notAfterMs);
   });

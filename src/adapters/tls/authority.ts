@@ -2,6 +2,9 @@
  * The certificate authority of an orchestrator. Every orchestrator has its own for its children. So
  * a cluster without a link to the root can still admit nodes and renew their certificates.
  *
+ * The clock may be wrong when something is signed (ADR 0054). So every certificate is valid from
+ * 1970, and the certificate of the authority, which cannot be replaced, does not expire.
+ *
  * The X.509 library is loaded when it is first used. An orchestrator that restarts with valid
  * certificates signs nothing for weeks, and a worker never signs anything.
  */
@@ -18,15 +21,20 @@ import { isName } from '../../core/base/ids.ts';
 import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ChildKind } from '../../core/model/membership.ts';
-import { CLOCK_SKEW_MAX_MS } from '../../core/orchestrator/admission.ts';
 import { isReplicaId } from '../../core/raft/membership.ts';
 import { makeKey } from './certificate-request.ts';
-import { certificateFingerprint, validityOf } from './fingerprint.ts';
+import {
+  certificateFingerprint,
+  makeSerialNumber,
+  VALID_FROM_MS,
+  validityOf,
+} from './fingerprint.ts';
 import { childUri, ORCHESTRATOR_URI, type ReplicaName, replicaUri } from './identity-name.ts';
 import { isServerName } from './server-names.ts';
 
 const DAY_MS = 86_400_000;
-const CA_LIFETIME_MS = 3_653 * DAY_MS;
+/** Means "no expiration date" (RFC 5280, section 4.1.2.5). */
+const CA_NOT_AFTER = '9999-12-31T23:59:59Z';
 export const CERTIFICATE_LIFETIME_MS = 90 * DAY_MS;
 
 const P256 = { name: 'ECDSA', namedCurve: 'P-256' };
@@ -97,8 +105,9 @@ export async function makeAuthority(nowMs: number): Promise<AuthorityDocuments> 
   const certificate = await x509.X509CertificateGenerator.create({
     subject: name,
     issuer: name,
-    notBefore: new Date(nowMs - CLOCK_SKEW_MAX_MS),
-    notAfter: new Date(nowMs + CA_LIFETIME_MS),
+    serialNumber: makeSerialNumber(nowMs),
+    notBefore: new Date(VALID_FROM_MS),
+    notAfter: new Date(CA_NOT_AFTER),
     signingAlgorithm: SIGNING,
     publicKey,
     signingKey: await importSigningKey(caKeyPem),
@@ -236,7 +245,8 @@ export class Authority {
     const certificate = await x509.X509CertificateGenerator.create({
       subject: `CN=${leaf.subject}`,
       issuer: ca.subject,
-      notBefore: new Date(leaf.nowMs - CLOCK_SKEW_MAX_MS),
+      serialNumber: makeSerialNumber(leaf.nowMs),
+      notBefore: new Date(VALID_FROM_MS),
       notAfter: new Date(Math.min(leaf.nowMs + leaf.lifetimeMs, validityOf(this.caPem).notAfterMs)),
       signingAlgorithm: SIGNING,
       publicKey: leaf.publicKey,

@@ -1,5 +1,6 @@
-/** Fingerprints of certificates and keys. All are sha256 in hexadecimal digits. */
-import { createHash, createPublicKey, X509Certificate } from 'node:crypto';
+/** Fingerprints of certificates and keys, as sha256 in hexadecimal digits, and their dates. */
+import { createHash, createPublicKey, randomBytes, X509Certificate } from 'node:crypto';
+import { CodedError } from '../../core/model/errors.ts';
 import type { Validity } from '../../core/model/renewal.ts';
 
 function sha256(bytes: Uint8Array): string {
@@ -25,10 +26,35 @@ export function keyFingerprint(keyPem: string): string {
   return sha256(createPublicKey(keyPem).export({ type: 'spki', format: 'der' }));
 }
 
+/** The `notBefore` of every certificate, so that a clock that is behind refuses none. */
+export const VALID_FROM_MS = 0;
+/** Keeps the serial number positive and of a fixed length. */
+const SERIAL_PREFIX = '01';
+const SERIAL_TIME_DIGITS = 12;
+
+/** In hex. It records the time of issue, which `notBefore` does not, followed by 96 random bits. */
+export function makeSerialNumber(nowMs: number): string {
+  const time = Math.floor(Math.max(0, nowMs)).toString(16).padStart(SERIAL_TIME_DIGITS, '0');
+  return `${SERIAL_PREFIX}${time}${randomBytes(12).toString('hex')}`;
+}
+
 export function validityOf(certificatePem: string): Validity {
-  const certificate = new X509Certificate(certificatePem);
+  const { serialNumber, validFrom, validTo } = new X509Certificate(certificatePem);
+  const notBeforeMs = Date.parse(validFrom);
+  const time = serialNumber.slice(SERIAL_PREFIX.length, SERIAL_PREFIX.length + SERIAL_TIME_DIGITS);
   return {
-    notBeforeMs: Date.parse(certificate.validFrom),
-    notAfterMs: Date.parse(certificate.validTo),
+    issuedAtMs: notBeforeMs === VALID_FROM_MS ? Number.parseInt(time, 16) : notBeforeMs,
+    notAfterMs: Date.parse(validTo),
   };
+}
+
+/**
+ * Throws `clock_skew` if a certificate that was just issued has already expired. The clock of its
+ * issuer is behind, and the current certificate is probably the better one.
+ */
+export function checkNotExpired(certificatePem: string, nowMs: number): void {
+  const { issuedAtMs, notAfterMs } = validityOf(certificatePem);
+  if (notAfterMs > nowMs) return;
+  const [here, there] = [nowMs, issuedAtMs].map((ms) => new Date(ms).toISOString());
+  throw new CodedError('clock_skew', `here it is ${here}, at the issuer ${there}`);
 }

@@ -6,7 +6,7 @@ import type { TokenRecord } from '../../core/model/membership.ts';
 import { call } from './call.ts';
 import { makeCertificateRequest, makeKey } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';
-import { certificateFingerprint, keyFingerprint } from './fingerprint.ts';
+import { certificateFingerprint, keyFingerprint, validityOf } from './fingerprint.ts';
 import { type JoinInput, joinParent, renewAtParent } from './join-client.ts';
 
 describe('joining', () => {
@@ -213,7 +213,8 @@ describe('joining', () => {
     });
   });
 
-  it('refuses an expired certificate, one of another authority, and the orchestrator’s own', async () => {
+  it('S7: renews an expired certificate, but only for a member', async () => {
+    await joined();
     const csrPem = makeCertificateRequest(keyPem, 'n1');
     const caPem = site.authority.caPem;
     const old = {
@@ -224,22 +225,26 @@ describe('joining', () => {
       lifetimeMs: 60_000,
     } as const;
     const expired = { caPem, keyPem, certificatePem: await site.authority.signChild(old) };
-    expect(await whoAmI(expired)).toEqual({ refused: 'it has expired' });
-    await expect(renewAtParent(site.url, expired)).rejects.toMatchObject({
-      code: 'certificate_refused',
-    });
+    expect(await whoAmI(expired)).toMatchObject({ name: 'n1' });
+    const renewed = await renewAtParent(site.url, expired);
+    expect(validityOf(renewed.certificatePem).notAfterMs).toBeGreaterThan(Date.now());
+    site.children.clear();
+    await expect(renewAtParent(site.url, expired)).rejects.toMatchObject({ code: 'not_a_member' });
+  });
 
+  it('refuses a certificate of another authority, also an expired one, and the orchestrator’s own', async () => {
+    const csrPem = makeCertificateRequest(keyPem, 'n1');
+    const caPem = site.authority.caPem;
     const other = await TlsSite.open();
-    const certificatePem = await other.authority.signChild({
-      csrPem,
-      name: 'n1',
-      kind: 'node',
-      nowMs: Date.now(),
-    });
     await other.close();
-    expect(await whoAmI({ caPem, keyPem, certificatePem })).toEqual({
-      refused: expect.stringContaining('another authority'),
-    });
+    for (const nowMs of [Date.now(), 0]) {
+      const leaf = await other.authority.signChild({ csrPem, name: 'n1', kind: 'node', nowMs });
+      // With its whole chain, OpenSSL's last complaint about the expired one is the date.
+      for (const certificatePem of [leaf, leaf + other.authority.caPem])
+        expect(await whoAmI({ caPem, keyPem, certificatePem })).toEqual({
+          refused: expect.stringContaining('another authority'),
+        });
+    }
 
     const own = await site.authority.makeServerIdentity(['localhost'], Date.now());
     expect(await whoAmI({ ...own, caPem })).toEqual({ refused: 'it names no node and no cluster' });
@@ -297,7 +302,7 @@ describe('calls', () => {
 
   it('report a certificate that is not valid at this time as such', async () => {
     const site = await TlsSite.open();
-    const late = await site.authority.makeServerIdentity(['localhost'], Date.now() + 3_600_000);
+    const late = await site.authority.makeServerIdentity(['localhost'], 0);
     site.server.replaceIdentity(late);
     const request = call({
       url: site.url,

@@ -14,13 +14,16 @@
  *  S5. Handshakes begin one at a time, and addresses take turns. So a thousand simultaneous
  *      handshakes do not delay members and users.
  *  S6. A client that sends requests without waiting for answers is disconnected.
+ *  S7. A certificate of this authority identifies its owner whatever its dates are, because either
+ *      clock may be wrong (ADR 0054). The log decides whether the owner is still a member.
  */
-import { constants } from 'node:crypto';
+import { constants, X509Certificate } from 'node:crypto';
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import { CERTIFICATE_OUT_OF_DATE } from '../../core/base/certificate-verdicts.ts';
 import { FairQueue } from '../../core/base/fair-queue.ts';
 import { limits } from '../../core/base/limits.ts';
 import { DEBUG_PATH } from '../../core/model/debug.ts';
@@ -67,7 +70,7 @@ export function peerOf(socket: unknown): ChildPeerOutcome {
   if (!(socket instanceof TLSSocket)) return null;
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return null;
-  if (!socket.authorized) return { refused: refusalOf(socket) };
+  if (!isAuthentic(socket)) return { refused: refusalOf(socket) };
   const child = childOf(certificate);
   if (child === null) return { refused: 'it names no node and no cluster' };
   return {
@@ -85,23 +88,36 @@ export function replicaPeerOf(socket: unknown): ReplicaName | { readonly refused
   if (!(socket instanceof TLSSocket)) return null;
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return null;
-  if (!socket.authorized) return { refused: refusalOf(socket) };
+  if (!isAuthentic(socket)) return { refused: refusalOf(socket) };
   return replicaOf(certificate.subjectAltName) ?? { refused: 'it names no replica' };
 }
 
 /** Whether the client has a valid certificate of this authority, for a child or a replica. */
 export function isCertified(socket: unknown): boolean {
+  // Nothing here checks membership, so a former member loses this standing at the expiry.
+  if (!(socket instanceof TLSSocket && socket.authorized)) return false;
   return [peerOf(socket), replicaPeerOf(socket)].some(
     (peer) => peer !== null && !('refused' in peer),
   );
 }
 
+/** Connections whose certificate this authority has signed, but which is out of date (S7). */
+const outOfDate = new WeakSet<TLSSocket>();
+
+function isAuthentic(socket: TLSSocket): boolean {
+  return socket.authorized || outOfDate.has(socket);
+}
+
+function noteOutOfDate(socket: TLSSocket, caPem: string): void {
+  // The type is Error, but on a server the value is OpenSSL's code as a string.
+  if (!CERTIFICATE_OUT_OF_DATE.has(String(socket.authorizationError))) return;
+  // OpenSSL reports only its last error, so a wrong date can hide a wrong signature.
+  if (socket.getPeerX509Certificate()?.verify(new X509Certificate(caPem).publicKey))
+    outOfDate.add(socket);
+}
+
 function refusalOf(socket: TLSSocket): string {
-  // The type is Error, but on a server the value is OpenSSL's code as text.
-  const code = String(socket.authorizationError);
-  if (code === 'CERT_HAS_EXPIRED') return 'it has expired';
-  if (code === 'CERT_NOT_YET_VALID') return 'it is not valid yet';
-  return `another authority issued it (${code})`;
+  return `another authority issued it (${String(socket.authorizationError)})`;
 }
 
 export class SecureServer {
@@ -151,7 +167,7 @@ export class SecureServer {
         if (!socket.destroyed) for (const listener of begin) listener.call(this.server, socket);
       });
     });
-    this.server.on('secureConnection', (socket) => this.#handshakeDone(socket));
+    this.server.prependListener('secureConnection', (socket) => this.#handshakeDone(socket));
     this.server.on('tlsClientError', (error, socket) => {
       options.turnedAway(handshakeFailure(error), socket.remoteAddress ?? 'unknown');
       socket.destroy();
@@ -253,6 +269,7 @@ export class SecureServer {
   #handshakeDone(socket: TLSSocket): void {
     // Without this listener, an error of an upgraded or broken connection would end the process.
     socket.on('error', () => socket.destroy());
+    noteOutOfDate(socket, this.#options.identity.caPem);
     if (isCertified(socket)) this.noteKnown(socket);
   }
 

@@ -135,7 +135,7 @@ const table = {
   certificate_refused: {
     status: 401,
     message: 'The certificate is not valid',
-    hint: 'It has expired, or another orchestrator issued it. Check the clock, or join again with a new token.',
+    hint: 'If it has expired, check the clocks of both machines. If another orchestrator issued it, join again with a new token.',
   },
   // state
   not_found: {

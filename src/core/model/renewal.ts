@@ -3,7 +3,8 @@
  * while the parent cannot be reached.
  */
 export interface Validity {
-  readonly notBeforeMs: number;
+  /** By the clock of the issuer. */
+  readonly issuedAtMs: number;
   readonly notAfterMs: number;
 }
 
@@ -12,15 +13,23 @@ export interface Validity {
  * lifetime.
  */
 export function renewAtMs(validity: Validity, jitter: number): number {
-  const lifetimeMs = validity.notAfterMs - validity.notBeforeMs;
-  return validity.notBeforeMs + lifetimeMs * (2 / 3 + jitter / 12);
+  const lifetimeMs = validity.notAfterMs - validity.issuedAtMs;
+  return validity.issuedAtMs + lifetimeMs * (2 / 3 + jitter / 12);
 }
 
 /**
  * The pause after a failed attempt: an hour, but at most a tenth of the remaining lifetime, so that
- * several attempts are left.
+ * several attempts are left. After the expiry, it grows with the `failures` in a row, up to a
+ * minute.
  */
-export function renewRetryDelayMs(validity: Validity, nowMs: number, jitter: number): number {
-  const remainingMs = Math.max(0, validity.notAfterMs - nowMs);
-  return Math.max(1_000, Math.min(3_600_000, remainingMs / 10)) * (0.75 + jitter / 2);
+export function renewRetryDelayMs(
+  validity: Validity,
+  nowMs: number,
+  jitter: number,
+  failures = 0,
+): number {
+  const remainingMs = validity.notAfterMs - nowMs;
+  const pauseMs =
+    remainingMs > 0 ? Math.min(3_600_000, remainingMs / 10) : Math.min(60_000, failures * 1_000);
+  return Math.max(1_000, pauseMs) * (0.75 + jitter / 2);
 }

@@ -7,10 +7,8 @@ import type { PlannedCluster } from '../formation/plan-topology.ts';
 import type { OperationRecord } from './formation-records.ts';
 import type { FormationStep } from './formation-steps.ts';
 import type { NodeHolder } from './formations.ts';
-import { operationLimitsOf, whyInQueue } from './operation-queues.ts';
+import { operationLimitsOf, RETRY_PAUSE_MAX_MS, whyInQueue } from './operation-queues.ts';
 import { type PlanContext, planOperation } from './plan-operation.ts';
-
-const RETRY_PAUSE_MAX_MS = 3_600_000;
 
 /**
  * `pending`: those that have not begun. One plan at a time, so that it knows which nodes are free.

@@ -1,4 +1,5 @@
 /** The leader looks once a minute for what the policy no longer keeps (cleanup.ts). */
+import { ClockProbation } from '../base/deadlines.ts';
 import { type CleanupStep, decideCleanup } from './cleanup.ts';
 import type { OrchestratorContext } from './context.ts';
 import type { ParentSession } from './parent-session.ts';
@@ -11,6 +12,7 @@ export class CleanupRounds implements Rounds {
   readonly #context: OrchestratorContext;
   readonly #proposals: ProposalTracker;
   readonly #parent: ParentSession;
+  readonly #probation = new ClockProbation(CHECK_MS);
   #inFlight: number | null = null;
   /** Whether the last check has found anything. */
   #isDue = false;
@@ -54,7 +56,8 @@ export class CleanupRounds implements Rounds {
   #steps(): readonly CleanupStep[] {
     const { nowMs, state } = this.#context;
     const { imageRetentionMs: retentionMs } = this.#parent;
-    const steps = decideCleanup(state, nowMs);
+    this.#probation.note(nowMs);
+    const steps = decideCleanup(state, nowMs, this.#probation);
     return retentionMs === undefined || retentionMs === state.parentImageRetentionMs
       ? steps
       : [...steps, { do: 'setParentImages', retentionMs }];

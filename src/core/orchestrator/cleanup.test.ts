@@ -50,6 +50,13 @@ function phaseOf(site: TestOrchestrator): string | undefined {
   return record && topologyView(record, site.core.viewContext(site.nowMs)).phase;
 }
 
+function passHours(site: TestOrchestrator, hours: number): void {
+  for (let hour = 0; hour < hours; hour++) {
+    site.nowMs += HOUR_MS;
+    site.pass(500);
+  }
+}
+
 const orphan = { type: 'orphanTopology', name: 'milan' } as const;
 const operationsOf = (site: TestOrchestrator) =>
   [...site.core.state.formations.operations.values()].map(({ action, state }) => [action, state]);
@@ -77,7 +84,7 @@ test('a topology without clusters, or that is changing, has none to leave behind
 test('orphans end after the time of the policy, and not without one', () => {
   const site = formed();
   site.request(orphan);
-  site.nowMs += 1_000 * HOUR_MS;
+  passHours(site, 25);
   site.pass(2 * MINUTE_MS);
   expect(phaseOf(site)).toBe('ORPHANED');
   keep(site, { orphans: '2000h' });
@@ -87,6 +94,17 @@ test('orphans end after the time of the policy, and not without one', () => {
   site.pass(2 * MINUTE_MS);
   expect(site.core.state.formations.clusters.size).toBe(0);
   expect(phaseOf(site)).toBeUndefined();
+});
+
+test('a clock that jumps a year ahead for some hours ends no orphans', () => {
+  const site = formed();
+  keep(site, { orphans: '7d' });
+  site.request(orphan);
+  passHours(site, 13);
+  site.nowMs += 365 * 24 * HOUR_MS;
+  passHours(site, 3);
+  expect(site.core.state.formations.clusters.size).toBe(1);
+  expect(phaseOf(site)).toBe('ORPHANED');
 });
 
 test('operations are forgotten after the time of the policy, except the last of a topology', () => {

@@ -3,6 +3,7 @@
  * limits.ts apply.
  */
 import { unreachable } from '../base/assert.ts';
+import type { ClockProbation } from '../base/deadlines.ts';
 import { type CleanupSpec, POLICY_NAME } from '../kinds/cleanup/schema.ts';
 import { isOpen } from './formation-records.ts';
 import type { OrchestratorState } from './state.ts';
@@ -24,16 +25,20 @@ export function imageRetentionOf(state: OrchestratorState): number | null {
   return cleanupPolicyOf(state).images ?? state.parentImageRetentionMs;
 }
 
-export function decideCleanup(state: OrchestratorState, nowMs: number): readonly CleanupStep[] {
+export function decideCleanup(
+  state: OrchestratorState,
+  nowMs: number,
+  probation: ClockProbation,
+): readonly CleanupStep[] {
   const { formations } = state;
   const policy = cleanupPolicyOf(state);
   const steps: CleanupStep[] = [];
-  if (policy.operations !== undefined) {
+  if (policy.operations !== undefined && probation.allows(policy.operations)) {
     const endedBeforeMs = nowMs - policy.operations;
     if (formations.operationsEndedBefore(endedBeforeMs).length > 0)
       steps.push({ do: 'forgetOperations', endedBeforeMs });
   }
-  if (policy.orphans !== undefined)
+  if (policy.orphans !== undefined && probation.allows(policy.orphans))
     for (const [topology, { orphanedAtMs }] of formations.goals)
       if (orphanedAtMs !== undefined && orphanedAtMs < nowMs - policy.orphans)
         steps.push({ do: 'endOrphans', topology });

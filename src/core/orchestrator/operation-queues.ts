@@ -3,6 +3,7 @@
  * how many operations run at once. A deletion waits for no queue, because it frees
  * nodes.
  */
+import { isPending } from '../base/deadlines.ts';
 import type { QueueSpec } from '../kinds/queue/schema.ts';
 import { DEFAULT_OPERATION_LIMITS, type OperationLimits } from '../model/operation-limits.ts';
 import type { OperationRecord } from './formation-records.ts';
@@ -13,13 +14,17 @@ export function operationLimitsOf(state: OrchestratorState, queue: string): Oper
   return spec?.operations ?? DEFAULT_OPERATION_LIMITS;
 }
 
+/** The longest pause before an operation is tried again. */
+export const RETRY_PAUSE_MAX_MS = 3_600_000;
+
 /** Why an operation that waits cannot begin now. Null: it can. */
 export function whyInQueue(
   state: OrchestratorState,
   { action, postponed, queue }: OperationRecord,
   nowMs: number,
 ): string | null {
-  if (postponed && nowMs < postponed.untilMs) return postponed.reason;
+  if (postponed && isPending(postponed.untilMs, nowMs, 2 * RETRY_PAUSE_MAX_MS))
+    return postponed.reason;
   if (action === 'dissolve') return null;
   const { maxWorkers } = operationLimitsOf(state, queue);
   const running = [...state.formations.operations.values()].filter(
@@ -41,5 +46,6 @@ export function takeToken(state: OrchestratorState, queue: string, atMs: number)
 function tokensOf(state: OrchestratorState, queue: string, nowMs: number): number {
   const { capacity, fillInterval } = operationLimitsOf(state, queue);
   const { atMs, tokens } = state.formations.buckets.get(queue) ?? { tokens: capacity, atMs: nowMs };
-  return Math.min(capacity, tokens + Math.max(0, nowMs - atMs) / Math.max(1, fillInterval));
+  const passedMs = isPending(atMs, nowMs, RETRY_PAUSE_MAX_MS) ? 0 : Math.abs(nowMs - atMs);
+  return Math.min(capacity, tokens + passedMs / Math.max(1, fillInterval));
 }

@@ -4,6 +4,7 @@
  * tasks at once.
  */
 
+import { isPending } from '../base/deadlines.ts';
 import { limits } from '../base/limits.ts';
 import { firstThatFit } from '../model/result-size.ts';
 import type { TaskReport } from '../model/task-messages.ts';
@@ -11,6 +12,7 @@ import { quotaLookup } from '../quotas/namespace-use.ts';
 import { planLeases, type TaskChild } from '../tasks/plan-leases.ts';
 import { attemptId } from '../tasks/records.ts';
 import type { BeginTask, TaskStep } from '../tasks/steps.ts';
+import { RETRY_PAUSE_MAX_MS } from '../tasks/steps.ts';
 import type { OrchestratorContext } from './context.ts';
 import type { ProposalTracker } from './proposal-tracker.ts';
 import type { Rounds } from './rounds.ts';
@@ -144,7 +146,7 @@ export class TaskRounds implements Rounds {
   #pausesThatEnd(): TaskStep[] {
     const { nowMs, state } = this.#context;
     const attempts = [...state.tasks.paused.values()]
-      .filter(({ part }) => (part.pausedUntilMs ?? 0) <= nowMs)
+      .filter(({ part }) => !isPending(part.pausedUntilMs ?? 0, nowMs, 2 * RETRY_PAUSE_MAX_MS))
       .map((one) => attemptId(one))
       .slice(0, limits.taskLeases);
     return attempts.length > 0 ? [{ do: 'resume', attempts }] : [];

@@ -42,9 +42,12 @@ export class TaskSchedules {
     if (!schedule) return null;
     const handledMs = state.tasks.triggers.handledMsOf(record.name);
     const known = this.#next.get(record.name);
-    // If the clock was set back, the next start is sooner.
-    if (known?.record === record && known.handledMs === handledMs && known.afterMs <= nowMs)
-      return known.startMs;
+    if (known?.record === record && known.handledMs === handledMs) {
+      // If the clock was set back, the next start is sooner. Once it is right again, as after a
+      // boot in 1970, the times that were handled before must not start the task again.
+      const hasCaughtUp = known.afterMs < handledMs && handledMs <= nowMs;
+      if (known.afterMs <= nowMs && !hasCaughtUp) return known.startMs;
+    }
     const afterMs = Math.min(handledMs, nowMs);
     const startMs = init.nextStart?.(schedule, afterMs) ?? null;
     this.#next.set(record.name, { record, handledMs, afterMs, startMs });

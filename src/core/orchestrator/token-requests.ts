@@ -15,7 +15,7 @@ export const createToken: RequestHandler<'createToken'> = (state, request, chang
     return refuseRequest('not_found', `user ${user}`);
   // Each user has a limit, so that users cannot keep machines from joining.
   const max = user === undefined ? limits.tokens : limits.tokensPerUser;
-  dropDeadTokens(state, user, max, atMs);
+  if (tokensOf(state, user).length >= max) dropDeadToken(state, user, atMs);
   if (tokensOf(state, user).length >= max)
     return refuseRequest('limit_reached', `${max} tokens${user ? ` of user ${user}` : ''}`);
   const token = { id, secretHash, role, createdAtMs: atMs, expiresAtMs, usesLeft: uses };
@@ -57,23 +57,16 @@ function noteChange(
   changes.event(`user/${user}`, message);
 }
 
-/** An expired token is kept for this long, so that a user of it learns that it has expired. */
-const EXPIRED_KEPT_MS = 7 * 86_400_000;
-
 /**
- * Used-up tokens are kept too while there is room. A child that has lost the answer repeats its
- * request with the same token (A3).
+ * Makes room for one token. Dead tokens stay while there is room: an expired one is valid again if
+ * the clock was ahead, and a child that has lost the response repeats its request with a used-up
+ * one (A3).
  */
-function dropDeadTokens(
-  state: OrchestratorState,
-  user: string | undefined,
-  max: number,
-  atMs: number,
-): void {
-  const tokens = tokensOf(state, user);
-  const isFull = tokens.length >= max;
-  const keptMs = isFull ? 0 : EXPIRED_KEPT_MS;
-  for (const token of tokens)
-    if (hasExpired(token, atMs - keptMs) || (isFull && token.usesLeft === 0))
-      state.tokens.delete(token.id);
+function dropDeadToken(state: OrchestratorState, user: string | undefined, atMs: number): void {
+  const endOf = ({ createdAtMs, expiresAtMs, usesLeft }: TokenRecord) =>
+    usesLeft === 0 ? createdAtMs : (expiresAtMs ?? 0);
+  const [first] = tokensOf(state, user)
+    .filter((token) => hasExpired(token, atMs) || token.usesLeft === 0)
+    .sort((a, b) => endOf(a) - endOf(b));
+  if (first) state.tokens.delete(first.id);
 }

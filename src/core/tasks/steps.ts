@@ -52,7 +52,7 @@ export interface TaskStepContext {
 
 /** A task that ends its nodes must not do so for ever. */
 const INTERRUPTIONS_MAX = 10;
-const RETRY_PAUSE_MAX_MS = 3_600_000;
+export const RETRY_PAUSE_MAX_MS = 3_600_000;
 
 export function applyTaskStep(context: TaskStepContext, step: TaskStep): void {
   const { changes, queue } = context;

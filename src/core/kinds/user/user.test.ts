@@ -98,6 +98,13 @@ test('a user has a limited number of tokens, and expired ones make room', () => 
   accept(putToken('more', 'user', 'alice'));
 });
 
+test('a token that is created while the clock is a year ahead removes no other token', () => {
+  accept({ ...putToken('laptop', 'user', 'alice'), expiresAtMs: site.nowMs + 86_400_000 });
+  site.nowMs += 365 * 86_400_000;
+  accept(putToken('more', 'user', 'alice'));
+  expect(site.core.state.tokens.has('laptop')).toBe(true);
+});
+
 describe('AC7: the last administrator', () => {
   const removals: [string, ClientRequest][] = [
     ['user', remove('User', 'alice')],
