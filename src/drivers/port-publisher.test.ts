@@ -42,10 +42,10 @@ class Machine {
     },
   });
 
-  async user(port = 443): Promise<Duplex> {
+  async user(port = 443, remoteAddress = '192.0.2.1'): Promise<Duplex> {
     const [near, far] = duplexPair();
     const accept = await vi.waitUntil(() => this.#accept.get(port));
-    accept(far);
+    accept(Object.assign(far, { remoteAddress }));
     return near;
   }
 
@@ -131,4 +131,15 @@ test('strangers disturb nobody', async () => {
   for (let count = 0; count <= limits.publishedConnections; count += 1) await machine.user(80);
   const { publishedConnections: open } = limits;
   expect(machine.publisher.uses[1]).toEqual({ port: 80, open, refused: 1 });
+});
+
+test('an address that holds all connections of a port keeps no other address out', async () => {
+  const machine = new Machine();
+  machine.publisher.publish([published({ port: 80 })]);
+  for (let count = 0; count < limits.publishedConnections; count += 1) await machine.user(80);
+  const user = await machine.user(80, '192.0.2.2');
+  for (let count = 0; count < 10; count += 1) await machine.user(80);
+  user.end('hello');
+  expect(await text(user)).toBe('shop undefined:hello');
+  expect(machine.publisher.uses[0]?.refused).toBe(10);
 });

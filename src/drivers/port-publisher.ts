@@ -1,5 +1,6 @@
 /** Opens the published ports of services, and connects their users (ADR 0031). */
 import type { Duplex } from 'node:stream';
+import { shareConnections } from '../async/share-connections.ts';
 import { limits } from '../core/base/limits.ts';
 import { readClientHello } from '../core/connections/client-hello.ts';
 import { proxyHeader } from '../core/connections/proxy-header.ts';
@@ -96,6 +97,7 @@ class PortListener {
   readonly #components: PortPublisherComponents;
   readonly #changed: () => void;
   readonly #users = new Set<Duplex>();
+  readonly #admit = shareConnections(limits.publishedConnections);
   /** Why it is not open. Empty: it is, or it is being opened. */
   #problem = '';
   #isClosed = false;
@@ -146,7 +148,7 @@ class PortListener {
 
   #accept(user: UserConnection): void {
     user.on('error', () => user.destroy());
-    if (this.#users.size >= limits.publishedConnections) {
+    if (!this.#admit(user)) {
       this.refused += 1;
       user.destroy();
       return;

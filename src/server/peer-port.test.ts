@@ -1,8 +1,10 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, createConnection, createServer } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { VirtualClock } from '../adapters/memory/clock.ts';
+import { listenToPeers } from '../adapters/streams/listeners.ts';
 import { Authority, makeAuthority } from '../adapters/tls/authority.ts';
 import { limits } from '../core/base/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
@@ -41,5 +43,20 @@ test.each([
   expect(stranger.destroyed).toBe(false);
   end();
   await once(stranger, 'close');
+  listener.close();
+});
+
+test('an address that holds all connections of the port keeps no other node out', async () => {
+  let accepted = 0;
+  const listener = await listenToPeers(0, async (socket) => {
+    if (++accepted > limits.peerConnections) socket.end('welcome');
+    else socket.resume();
+  });
+  const dial = (localAddress: string) =>
+    createConnection({ host: '127.0.0.1', port: listener.port, localAddress });
+  const held = Array.from({ length: limits.peerConnections }, () => dial('127.0.0.1'));
+  await vi.waitUntil(() => accepted === limits.peerConnections, 20_000);
+  expect(await text(dial('127.0.0.2'))).toBe('welcome');
+  for (const socket of held) socket.destroy();
   listener.close();
 });

@@ -5,10 +5,16 @@ import { TokenBucket } from '../../core/base/token-bucket.ts';
 
 export class NetworkRates {
   readonly #buckets = new Map<string, TokenBucket>();
+  readonly #groupOf: (address: string) => string | null;
+
+  /** `groupOf`: addresses with the same result share a limit. */
+  constructor(groupOf = networkOf) {
+    this.#groupOf = groupOf;
+  }
 
   /** Whether the limit allows one more now. */
   take(address: string, nowMs: number): boolean {
-    const network = networkOf(address) ?? address;
+    const network = this.#groupOf(address) ?? address;
     const bucket =
       this.#buckets.get(network) ??
       new TokenBucket({

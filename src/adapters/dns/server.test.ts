@@ -134,6 +134,18 @@ test('a network that asks too much has to use TCP, and then gets no answer', asy
   expect(answers.filter((isCut) => isCut)).toHaveLength(count);
 });
 
+test('a flood from one network leaves the shared limit to the others', async () => {
+  for (let id = 0; id < 2 * limits.dnsQuestions; id++) {
+    ask(id);
+    if (id % 20 === 19) await new Promise((resolve) => setImmediate(resolve));
+  }
+  const other = createSocket('udp4').bind(0, '127.0.1.1');
+  other.send(question(7), port, HOST);
+  const [answer] = await once(other, 'message');
+  other.close();
+  expect(decode(answer)).toMatchObject({ id: 7, flag_tc: false });
+});
+
 test('over TCP, questions are answered in their order, also in pieces', async () => {
   const socket = await connected();
   const both = Buffer.concat([1, 2].map((id) => streamEncode(decode(question(id)))));
@@ -160,12 +172,15 @@ test.each([
 
 test('connections are limited in number and in time', async () => {
   const open = await Promise.all(
-    Array.from({ length: limits.dnsConnectionsPerNetwork }, () => connected()),
+    Array.from({ length: limits.dnsConnectionsPerAddress }, () => connected()),
   );
   const refused = connect(port, HOST);
   refused.on('error', () => undefined).resume();
   await once(refused, 'close');
   expect(problems).toEqual(['too many DNS connections']);
+  const neighbour = connect({ port, host: HOST, localAddress: '127.0.0.2' });
+  neighbour.end(streamEncode(decode(question(7))));
+  expect(streamDecode(Buffer.concat(await neighbour.toArray())).id).toBe(7);
   const closed = Promise.all(open.map((socket) => once(socket.resume(), 'close')));
   clock.advance(limits.dnsConnectionMs);
   await closed;

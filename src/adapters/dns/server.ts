@@ -7,8 +7,9 @@
  */
 import { createSocket, type RemoteInfo, type Socket as UdpSocket } from 'node:dgram';
 import { createServer, type Server, type Socket } from 'node:net';
+import { shareConnections } from '../../async/share-connections.ts';
+import { machineOf } from '../../core/base/fair-limit.ts';
 import { limits } from '../../core/base/limits.ts';
-import { networkOf } from '../../core/base/networks.ts';
 import { TokenBucket } from '../../core/base/token-bucket.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -34,10 +35,12 @@ export class DnsServer {
   readonly #init: DnsServerInit;
   readonly #udp: UdpSocket;
   readonly #tcp: Server;
-  readonly #connections = new Map<Socket, string>();
+  readonly #connections = new Set<Socket>();
+  readonly #admit = shareConnections(limits.dnsConnections, limits.dnsConnectionsPerAddress);
   readonly #datagrams = new NetworkRates();
   readonly #truncations = new NetworkRates();
-  readonly #messages = new NetworkRates();
+  /** By address, which cannot be forged over TCP, so that a client does not block its neighbours. */
+  readonly #messages = new NetworkRates(machineOf);
   /** Separate, so that datagrams with false senders do not keep TCP from answering. */
   readonly #allDatagrams: TokenBucket;
   readonly #allMessages: TokenBucket;
@@ -80,7 +83,7 @@ export class DnsServer {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const socket of this.#connections.keys()) socket.destroy();
+    for (const socket of this.#connections) socket.destroy();
     await Promise.all([
       new Promise<void>((resolve) => this.#tcp.close(() => resolve())),
       new Promise<void>((resolve) => this.#udp.close(() => resolve())),
@@ -91,19 +94,22 @@ export class DnsServer {
     // Anyone can send from port 0, but sending to it throws.
     if (port === 0) return;
     const nowMs = this.#components.clock.elapsedMs();
+    const isAllowed = this.#datagrams.take(address, nowMs);
+    // The shared limit comes last, so that one network cannot use it up.
+    if (!isAllowed && !this.#truncations.take(address, nowMs)) return;
     if (!this.#allDatagrams.take(nowMs)) return;
     const send = (answer: Buffer | null) => {
       // An answer can wait some seconds for an instance. A closed socket would throw.
       if (answer && !this.#isClosed) this.#udp.send(answer, port, address, () => undefined);
     };
-    if (this.#datagrams.take(address, nowMs)) {
+    if (isAllowed) {
       this.#answer(bytes, address, { isDatagram: true }).then(send, (error: unknown) =>
         this.#components.onProblem(String(error), address),
       );
       return;
     }
     this.#components.onProblem('too many DNS questions from this network', address);
-    if (this.#truncations.take(address, nowMs)) send(truncatedAnswer(bytes));
+    send(truncatedAnswer(bytes));
   }
 
   /** Null: no answer. */
@@ -135,18 +141,13 @@ export class DnsServer {
 
   #accept(socket: Socket): void {
     const { remoteAddress: address = '' } = socket;
-    const network = networkOf(address) ?? address;
-    const ofNetwork = [...this.#connections.values()].filter((one) => one === network).length;
     socket.on('error', () => socket.destroy());
-    if (
-      this.#connections.size >= limits.dnsConnections ||
-      ofNetwork >= limits.dnsConnectionsPerNetwork
-    ) {
+    if (!this.#admit(socket)) {
       this.#components.onProblem('too many DNS connections', address);
       socket.destroy();
       return;
     }
-    this.#connections.set(socket, network);
+    this.#connections.add(socket);
     const cancelTimer = this.#components.clock.startTimer(limits.dnsConnectionMs, () =>
       socket.destroy(),
     );

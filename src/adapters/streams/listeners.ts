@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { shareConnections } from '../../async/share-connections.ts';
 import { limits } from '../../core/base/limits.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 
@@ -22,11 +23,12 @@ export async function listenToPeers(
   port: number,
   accept: (connection: Duplex) => Promise<void>,
 ): Promise<Listener> {
+  const admit = shareConnections(limits.peerConnections);
   const server = createServer({ noDelay: true }, (socket) => {
     socket.on('error', () => socket.destroy());
-    accept(socket).catch(() => socket.destroy());
+    if (admit(socket)) accept(socket).catch(() => socket.destroy());
+    else socket.destroy();
   });
-  server.maxConnections = limits.peerConnections;
   return listen(server, port);
 }
 

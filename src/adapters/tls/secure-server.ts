@@ -23,7 +23,9 @@ import { createServer, type Server } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import { shareConnections } from '../../async/share-connections.ts';
 import { CERTIFICATE_OUT_OF_DATE } from '../../core/base/certificate-verdicts.ts';
+import { FairLimit, machineOf } from '../../core/base/fair-limit.ts';
 import { FairQueue } from '../../core/base/fair-queue.ts';
 import { limits } from '../../core/base/limits.ts';
 import { DEBUG_PATH } from '../../core/model/debug.ts';
@@ -34,7 +36,6 @@ import type { ServerIdentity } from './authority.ts';
 import { certificateFingerprint, publicKeyFingerprint } from './fingerprint.ts';
 import { childOf, type ReplicaName, replicaOf } from './identity-name.ts';
 import { PipelineLimit } from './pipeline-limit.ts';
-import { networkOf, StrangerLimit } from './stranger-limit.ts';
 
 export interface SecureServerOptions {
   readonly host: string;
@@ -126,13 +127,14 @@ export class SecureServer {
   readonly #upgrades = new Map<string, UpgradeHandler>();
   /** All connections, including upgraded ones. `close` ends them. */
   readonly #sockets = new Set<Socket>();
-  readonly #strangers: StrangerLimit;
+  readonly #strangers: FairLimit;
+  readonly #admit = shareConnections(limits.connections);
   readonly #newConnections = new FairQueue(setImmediate);
 
   constructor(options: SecureServerOptions) {
     const patience = options.patience ?? limits;
     this.#options = options;
-    this.#strangers = new StrangerLimit(
+    this.#strangers = new FairLimit(
       patience.strangers,
       patience.strangersPerAddress,
       patience.strangerGraceMs,
@@ -154,7 +156,6 @@ export class SecureServer {
         if (pipelines.admits(request, response)) options.request(request, response);
       },
     );
-    this.server.maxConnections = limits.connections;
     // Node would silently drop the headers after the first 1,000. A client could then hide those
     // that a follower adds. Their total size is still limited.
     this.server.maxHeadersCount = 0;
@@ -163,7 +164,7 @@ export class SecureServer {
     this.server.removeAllListeners('connection');
     this.server.on('connection', (socket: Socket) => {
       if (!this.#accepts(socket)) return;
-      this.#newConnections.add(networkOf(socket.remoteAddress ?? 'unknown'), () => {
+      this.#newConnections.add(machineOf(socket.remoteAddress ?? 'unknown'), () => {
         if (!socket.destroyed) for (const listener of begin) listener.call(this.server, socket);
       });
     });
@@ -253,7 +254,7 @@ export class SecureServer {
       this.#options.turnedAway('too many connections without a certificate or a token', address);
       socket.destroy();
     };
-    if (!this.#strangers.admit(address, port, performance.now(), end)) {
+    if (!this.#admit(socket) || !this.#strangers.admit(address, port, performance.now(), end)) {
       end();
       return false;
     }

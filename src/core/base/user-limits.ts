@@ -53,7 +53,7 @@ export const userLimits = {
   /**
    * DNS questions from one network (/24 or /56) that are answered at once. Protects the
    * orchestrator from floods, and others from answers to false senders. Above it, a resolver has
-   * to ask over TCP, which has the same limit for itself.
+   * to ask over TCP, where each address has the same limit.
    */
   dnsQuestionsPerNetwork: 200,
   /** Time until one more such question is answered. Protects both as well. */
@@ -76,8 +76,8 @@ export const userLimits = {
   dnsWaitingPerService: 100,
   /** Open TCP connections of the DNS server. Protects its memory. */
   dnsConnections: 256,
-  /** The same from one network. Protects the connections of other networks. */
-  dnsConnectionsPerNetwork: 32,
+  /** The same from one address. Protects the connections of other addresses. */
+  dnsConnectionsPerAddress: 32,
   /** Lifetime of such a connection. Protects the others from clients that never close theirs. */
   dnsConnectionMs: 10_000,
   /**

@@ -1,18 +1,19 @@
 /**
- * Limits the connections of strangers: clients that have not shown a valid certificate or token.
- * The limit applies in total and for each address.
+ * Limits the connections of a listener, in total and for each address, so that no address can keep
+ * the others out. At the limit, a new connection replaces the oldest one of the address with the
+ * most connections.
  *
- * A returning child or a user is a stranger too until its handshake and first request. So at the
- * limit, a new connection replaces the oldest one of the address with the most connections. If all
- * are of one address, each has a minimum time, and the new connection is refused. Otherwise many
- * simultaneous connections would replace each other, and none would succeed.
+ * If that is its own address, the oldest one has `graceMs`, and the new connection is refused until
+ * then. Otherwise many simultaneous connections would replace each other, and none would succeed.
+ * An infinite `graceMs` is for connections that are meant to last: one is replaced only if that
+ * makes the shares more even.
  */
-export class StrangerLimit {
+export class FairLimit {
   readonly #max: number;
   readonly #maxPerAddress: number;
   readonly #graceMs: number;
   /** The connections of each address, the oldest first. */
-  readonly #byAddress = new Map<string, Map<string, AnonymousConnection>>();
+  readonly #byAddress = new Map<string, Map<string, CountedConnection>>();
   #count = 0;
 
   constructor(max: number, maxPerAddress: number, graceMs: number) {
@@ -26,7 +27,7 @@ export class StrangerLimit {
   }
 
   has(address: string, port: number): boolean {
-    return this.#byAddress.get(networkOf(address))?.has(`${address} ${port}`) ?? false;
+    return this.#byAddress.get(machineOf(address))?.has(`${address} ${port}`) ?? false;
   }
 
   /**
@@ -37,7 +38,7 @@ export class StrangerLimit {
     // The port is used again before the end of the earlier connection was reported. Or both
     // connections have ended and have no address.
     this.release(address, port);
-    const network = networkOf(address);
+    const network = machineOf(address);
     const crowded = this.#crowded(network);
     if (crowded !== null) {
       const [oldest] = this.#byAddress.get(crowded) ?? [];
@@ -49,17 +50,17 @@ export class StrangerLimit {
       this.#forget(crowded, oldest[0]);
       oldest[1].end();
     }
-    const connections = this.#byAddress.get(network) ?? new Map<string, AnonymousConnection>();
+    const connections = this.#byAddress.get(network) ?? new Map<string, CountedConnection>();
     this.#byAddress.set(network, connections.set(`${address} ${port}`, { sinceMs: nowMs, end }));
     this.#count++;
     return true;
   }
 
   /**
-   * To be called when the connection has closed or its client is no stranger. May be called twice.
+   * To be called when the connection has closed or no longer counts. May be called twice.
    */
   release(address: string, port: number): void {
-    this.#forget(networkOf(address), `${address} ${port}`);
+    this.#forget(machineOf(address), `${address} ${port}`);
   }
 
   #forget(network: string, connection: string): void {
@@ -79,11 +80,12 @@ export class StrangerLimit {
     let largest = { network, size: own };
     for (const [other, { size }] of this.#byAddress)
       if (size > largest.size) largest = { network: other, size };
-    return largest.network;
+    const isEven = this.#graceMs === Number.POSITIVE_INFINITY && largest.size <= own + 1;
+    return isEven ? network : largest.network;
   }
 }
 
-interface AnonymousConnection {
+interface CountedConnection {
   readonly sinceMs: number;
   readonly end: () => void;
 }
@@ -92,7 +94,7 @@ interface AnonymousConnection {
  * The part of the address that identifies a machine: an IPv4 address, or the first 64 bits of an
  * IPv6 address. A machine can use any address in its IPv6 network.
  */
-export function networkOf(address: string): string {
+export function machineOf(address: string): string {
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(address)?.[1];
   if (mapped !== undefined) return mapped;
   if (!address.includes(':')) return address;

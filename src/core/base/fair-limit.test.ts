@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { networkOf, StrangerLimit } from './stranger-limit.ts';
+import { FairLimit, machineOf } from './fair-limit.ts';
 
 const connection = fc.record({
   open: fc.boolean(),
@@ -11,7 +11,7 @@ const connection = fc.record({
 it('never exceeds its limit, and always accepts the newest connection', () => {
   fc.assert(
     fc.property(fc.array(connection), (steps) => {
-      const limit = new StrangerLimit(5, 3, 0);
+      const limit = new FairLimit(5, 3, 0);
       const open = new Set<string>();
       for (const { open: opens, address, port } of steps) {
         const key = `${address}:${port}`;
@@ -34,7 +34,7 @@ it('never exceeds its limit, and always accepts the newest connection', () => {
 });
 
 it('ends the oldest connection of the address with the most connections', () => {
-  const limit = new StrangerLimit(4, 3, 1_000);
+  const limit = new FairLimit(4, 3, 1_000);
   const ended: string[] = [];
   const admit = (address: string, port: number) =>
     limit.admit(address, port, port * 1_000, () => ended.push(`${address}:${port}`));
@@ -47,7 +47,7 @@ it('ends the oldest connection of the address with the most connections', () => 
 });
 
 it('gives each connection of an address a minimum time before a newer one replaces it', () => {
-  const limit = new StrangerLimit(100, 2, 1_000);
+  const limit = new FairLimit(100, 2, 1_000);
   const ended: number[] = [];
   const admit = (port: number, nowMs: number) =>
     limit.admit('site', port, nowMs, () => ended.push(port));
@@ -61,6 +61,16 @@ it('gives each connection of an address a minimum time before a newer one replac
   expect(ended).toEqual([1]);
 });
 
+it('replaces a lasting connection only to make the shares more even', () => {
+  const limit = new FairLimit(3, 3, Number.POSITIVE_INFINITY);
+  const ended: number[] = [];
+  const admitted = ['a', 'a', 'a', 'a', 'b', 'b', 'c', 'd'].map((address, port) =>
+    limit.admit(address, port, port, () => ended.push(port)),
+  );
+  expect(admitted).toEqual([true, true, true, false, true, false, true, false]);
+  expect(ended).toEqual([0, 1]);
+});
+
 it.each([
   ['192.0.2.7', '192.0.2.7'],
   ['::ffff:192.0.2.7', '192.0.2.7'],
@@ -71,5 +81,5 @@ it.each([
   ['fe80::1%eth0', 'fe80:0:0:0'],
   ['1::2:3:4:5:6:7', '1:0:2:3'],
 ])('takes %s for one of %s', (address, network) => {
-  expect(networkOf(address)).toBe(network);
+  expect(machineOf(address)).toBe(network);
 });
