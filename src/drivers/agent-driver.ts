@@ -90,7 +90,7 @@ export class AgentDriver {
 
   /** `address`: where this node's instances can be reached. */
   constructor(components: AgentDriverComponents, init: AgentInit, address: () => string) {
-    const { clock, hostPorts, logger, secrets, startNotes, store } = components;
+    const { clock, logger, secrets, startNotes, store } = components;
     const output = new OutputReader(clock, (id) =>
       this.#secrets.valuesOf(this.core.assignmentsOf(id)),
     );
@@ -105,18 +105,16 @@ export class AgentDriver {
     this.#runtimes = new NodeRuntimes(
       { ...components, output },
       {
-        exited: (id, { exitCode, reason }) =>
-          this.#handle({ type: 'instanceExited', id, exitCode, reason }),
+        exited: (id, { exitCode, reason }) => {
+          this.#networks.exited(id);
+          this.#handle({ type: 'instanceExited', id, exitCode, reason });
+        },
         appeared: (runtime, found) => this.#handle({ type: 'runtimeAppeared', runtime, found }),
         failed: this.#failed,
       },
     );
     this.#labels = new NodeLabels({ store, retries: this.#retries }, init);
-    this.#networks = new InstanceNetworks({
-      ...{ ...components.services, hostPorts, logger, rules: components.networkRules, store },
-      clock,
-      hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
-    });
+    this.#networks = this.#createNetworks();
     this.#devices = this.#createDevices();
     const complete = assignmentCompleter(this.#labels, this.#secrets, (assignment) => ({
       ...this.#networks.variablesOf(assignment.id),
@@ -205,6 +203,16 @@ export class AgentDriver {
     );
     if (user) throw new CodedError('conflict', `volume ${owner}/${name} is used by ${user.id}`);
     await this.#components.volumes.remove(owner, name);
+  }
+
+  #createNetworks(): InstanceNetworks {
+    const { clock, hostPorts, logger, networkRules: rules, services, store } = this.#components;
+    return new InstanceNetworks({
+      ...{ ...services, clock, hostPorts, logger, rules, store },
+      hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
+      containerClient: async (id) => (await this.runtime('container').networkClient?.(id)) ?? null,
+      onRestored: () => this.#handle({ type: 'firewallRestored' }),
+    });
   }
 
   #createDevices(): NodeDevices {

@@ -6,7 +6,7 @@ import { systemClock } from '../adapters/system-clock/clock.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { serviceSpecSchema } from '../core/model/service.ts';
 import { silentLogger } from '../ports/logger.ts';
-import type { InstanceRules } from '../ports/network-rules.ts';
+import type { ContainerClient, FirewallListener, InstanceRules } from '../ports/network-rules.ts';
 import { InstanceNetworks } from './instance-networks.ts';
 
 const GATEWAY = '172.17.0.1';
@@ -17,11 +17,19 @@ async function startNode(
   on: MemoryDisk,
   obstacle: string | null = null,
   taken = new Set<number>(),
+  running: ContainerClient | null = null,
 ) {
   const clock = new VirtualClock(0);
   const listening: string[] = [];
   let rules: readonly InstanceRules[] = [];
   let port = 5000;
+  const firewall = {
+    isIntact: true,
+    checks: 0,
+    restored: 0,
+    closedInside: [] as unknown[],
+    watch: null as FirewallListener | null,
+  };
   const networks = new InstanceNetworks({
     clock,
     connect: () => Promise.reject(new Error('no instance connects')),
@@ -39,13 +47,27 @@ async function startNode(
       findObstacle: async () => obstacle,
       replace: async (all) => {
         rules = all;
+        firewall.isIntact = true;
+      },
+      isIntact: async () => ++firewall.checks > 0 && firewall.isIntact,
+      watch: (listener) => {
+        firewall.watch = listener;
+        return () => {
+          firewall.watch = null;
+        };
+      },
+      closeInside: async ({ pid }) => {
+        firewall.closedInside.push(pid);
+        return pid ? null : 'no process';
       },
     },
+    containerClient: async () => running,
+    onRestored: () => firewall.restored++,
     store: new MemoryStore(on),
     hostAddress: async (runtime) => (runtime === 'container' ? GATEWAY : null),
   });
   await networks.restore();
-  return { clock, networks, listening, rules: () => rules };
+  return { clock, firewall, networks, listening, rules: () => rules };
 }
 
 const uses = [{ service: 'order-db' }];
@@ -129,4 +151,60 @@ it('says which ports stay open on a machine without rules', async () => {
   });
   expect(await networks.open(ofContainer, {})).toEqual({ warning: undefined });
   expect(networks.variablesOf('c-1').ORDER_DB_ADDRESS).toBe(`${GATEWAY}:5001`);
+});
+
+it('restores its rules after a change, polls without a watch, and is idle without rules', async () => {
+  const { clock, firewall, networks } = await startNode(disk());
+  const pass = async (seconds: number) => {
+    for (let second = 0; second < seconds; second++) {
+      clock.advance(1_000);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+  };
+  expect([clock.nextAtMs(), firewall.watch]).toEqual([null, null]);
+  await (await networks.open(ofProcess, { http: 80 })).network?.admit({ uid: 7 });
+  await pass(60);
+  expect(firewall).toMatchObject({ checks: 1, restored: 0 });
+
+  firewall.isIntact = false;
+  firewall.watch?.changed();
+  await pass(1);
+  expect(firewall).toMatchObject({ isIntact: true, restored: 1 });
+
+  firewall.watch?.ended();
+  firewall.watch = null;
+  firewall.isIntact = false;
+  await pass(5);
+  expect(firewall).toMatchObject({ isIntact: true, restored: 2, watch: expect.any(Object) });
+
+  await networks.remove('p-1');
+  expect([clock.nextAtMs(), firewall.watch]).toEqual([null, null]);
+});
+
+const ofDatabase = assignment('d-1', {
+  ...{ runtime: 'container', image: 'x' },
+  ports: [{ name: 'sql', containerPort: 5432, reach: 'services' }],
+});
+
+it('closes the address of a container that started just before a crash, until it exits', async () => {
+  const machine = disk();
+  const first = await startNode(machine);
+  await (await first.networks.open(ofDatabase, { sql: 80 })).network?.admit({ address: null });
+
+  const running = { address: '172.17.0.2', gateway: GATEWAY, pid: 9 };
+  const { firewall, networks, rules } = await startNode(machine, null, new Set(), running);
+  await vi.waitFor(() =>
+    expect(rules()).toMatchObject([{ client: running, closed: [{ containerPort: 5432 }] }]),
+  );
+  expect(firewall.closedInside).toEqual([9]);
+  networks.exited('d-1');
+  await vi.waitFor(() => expect(rules()[0]?.client).toEqual({ address: '172.17.0.2' }));
+});
+
+it('warns if the address of a container stays open', async () => {
+  const { networks } = await startNode(disk());
+  const { network } = await networks.open(ofDatabase, { sql: 80 });
+  expect(await network?.admit({ address: '172.17.0.2' })).toBe(
+    'other containers can reach port 5432 of this container: no process',
+  );
 });

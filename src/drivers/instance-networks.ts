@@ -17,20 +17,28 @@ import type { PlainSpec, RuntimeName } from '../core/model/service.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { HostPorts } from '../ports/host-ports.ts';
 import type { Logger } from '../ports/logger.ts';
-import type { InstanceRules, NetworkRules } from '../ports/network-rules.ts';
+import type {
+  Client,
+  ClosedPort,
+  ContainerClient,
+  InstanceRules,
+  NetworkRules,
+} from '../ports/network-rules.ts';
 import type { InstanceNetwork } from '../ports/runtime.ts';
 import type { Store } from '../ports/store.ts';
+import { FirewallGuard } from './firewall-guard.ts';
 import { type ServicePlace, ServiceProxy, type ServiceProxySupport } from './service-proxy.ts';
 
 const DOCUMENT = 'network-rules.json';
 const rulesSchema = z.object({
   client: z.union([
     z.object({ uid: z.nullable(z.int()) }),
-    z.object({ address: z.nullable(z.string()) }),
+    z.object({ address: z.nullable(z.string()), gateway: z.optional(z.string()) }),
   ]),
   closed: z.array(
     z.object({
       port: z.int(),
+      containerPort: z.optional(z.int()),
       protocol: z.enum(['tcp', 'udp']),
       reach: z.enum(['node', 'services']),
     }),
@@ -47,6 +55,10 @@ export interface InstanceNetworksComponents extends ServiceProxySupport {
   readonly store: Store;
   /** See `Runtime`. Null: its instances have the network of this machine. */
   readonly hostAddress: (runtime: RuntimeName) => Promise<string | null>;
+  /** See `Runtime`. */
+  readonly containerClient: (id: string) => Promise<ContainerClient | null>;
+  /** Another program had removed or changed the rules, and they are back. */
+  readonly onRestored: () => void;
 }
 
 export interface OpenedNetwork {
@@ -62,11 +74,14 @@ export class InstanceNetworks {
   readonly #queue = new SerialQueue();
   /** The next write of the rules, which has not begun yet. */
   #next: Promise<void> | null = null;
+  readonly #guard: FirewallGuard;
   #hasWarned = false;
+  #isClosed = false;
 
   constructor(components: InstanceNetworksComponents) {
     this.#components = components;
     this.#services = new ServiceProxy({ ...components, onReopened: () => void this.#renewRules() });
+    this.#guard = new FirewallGuard({ ...components, repair: () => this.#repair() });
   }
 
   async restore(): Promise<void> {
@@ -76,6 +91,61 @@ export class InstanceNetworks {
     const stored = storedSchema.safeParse(content && parseJson(new TextDecoder().decode(content)));
     for (const [id, rules] of Object.entries(stored.data ?? {})) this.#instances.set(id, rules);
     await this.#renewRules(); // after a reboot there are none
+    // The engine may be slow or missing, and the node does not wait for it.
+    for (const id of this.#instances.keys()) this.#findContainer(id).catch(() => undefined);
+  }
+
+  /** The container may have exited, or this program may have ended before it set the rules. */
+  async #findContainer(id: string): Promise<void> {
+    const rules = this.#instances.get(id);
+    if (!rules || 'uid' in rules.client) return;
+    const client = await this.#components.containerClient(id);
+    if (this.#isClosed || this.#instances.get(id) !== rules) return;
+    if (client === null) this.exited(id);
+    else await this.#admit(id, client, rules.closed);
+  }
+
+  /** The engine may give the address of the container to another one, whose ports are open. */
+  exited(id: string): void {
+    const rules = this.#instances.get(id);
+    if (!rules || 'uid' in rules.client || !rules.client.gateway) return;
+    this.#instances.set(id, { ...rules, client: { address: rules.client.address } });
+    if (rules.closed.length > 0) void this.#renewRules();
+  }
+
+  /** Returns a warning if the own address of a container stays open. */
+  async #admit(
+    id: string,
+    client: Client,
+    closed: readonly ClosedPort[],
+  ): Promise<string | undefined> {
+    this.#instances.set(id, { client, closed });
+    const inside = closed.flatMap(({ containerPort }) => containerPort ?? []);
+    const isRunningContainer = 'address' in client && client.address !== null;
+    // All at once, because the ports of a running container are open until then.
+    const [problem] = await Promise.all([
+      isRunningContainer && inside.length > 0
+        ? this.#components.rules.closeInside(client, closed)
+        : null,
+      this.#save(),
+      this.#writeRules(),
+    ]);
+    if (problem === null) return undefined;
+    return `other containers can reach port ${inside.join(', ')} of this container: ${problem}`;
+  }
+
+  async #repair(): Promise<boolean> {
+    const { logger, onRestored, rules } = this.#components;
+    try {
+      if ((await this.#queue.run(() => rules.isIntact())) || this.#isClosed) return true;
+      await this.#writeRules();
+    } catch (error) {
+      logger.warn({ problem: String(error) }, 'cannot check or restore the firewall rules');
+      return false;
+    }
+    logger.warn({}, 'the firewall rules were missing or changed, and have been restored');
+    onRestored();
+    return true;
   }
 
   async #renewRules(): Promise<void> {
@@ -92,11 +162,7 @@ export class InstanceNetworks {
     hostPorts: Readonly<Record<string, number>>,
   ): Promise<OpenedNetwork> {
     const { id, spec } = assignment;
-    const closed = spec.ports.flatMap(({ name, protocol, reach }) =>
-      reach === 'network'
-        ? []
-        : { port: must(hostPorts[name], `a port for ${name}`), protocol, reach },
-    );
+    const closed = closedPortsOf(spec, hostPorts);
     if (spec.uses.length === 0 && closed.length === 0) return {};
     const problem = await this.#components.rules.findObstacle();
     await this.#services.open(assignment, () => this.#choosePlace(spec, problem === null));
@@ -109,11 +175,7 @@ export class InstanceNetworks {
     );
     const network: InstanceNetwork = {
       hosts: Object.fromEntries(hosts),
-      admit: async (client) => {
-        this.#instances.set(id, { client, closed });
-        await this.#save();
-        await this.#writeRules();
-      },
+      admit: (client) => this.#admit(id, client, closed),
     };
     return { network };
   }
@@ -150,6 +212,8 @@ export class InstanceNetworks {
   }
 
   close(): void {
+    this.#isClosed = true;
+    this.#guard.setNeeded(false);
     this.#services.close();
   }
 
@@ -160,10 +224,7 @@ export class InstanceNetworks {
       const message = 'instances find the services that they use in their environment, not by name';
       this.#components.logger.warn({ problem }, message);
     }
-    // The engine publishes the ports of containers on loopback.
-    const open = spec.ports.filter(
-      ({ reach }) => reach === 'services' || (reach === 'node' && !hasOwnNetwork(spec)),
-    );
+    const open = spec.ports.filter(({ reach }) => reach !== 'network');
     if (open.length === 0) return undefined;
     return `this node cannot close port ${open.map(({ name }) => name).join(', ')}: ${problem}`;
   }
@@ -182,6 +243,7 @@ export class InstanceNetworks {
   #writeRules(): Promise<void> {
     this.#next ??= this.#queue.run(() => {
       this.#next = null;
+      this.#guard.setNeeded(this.#instances.size > 0 && !this.#isClosed);
       return this.#components.rules.replace(
         [...this.#instances].map(([id, rules]) => this.#withServices(id, rules)),
       );
@@ -202,6 +264,22 @@ export class InstanceNetworks {
     const text = JSON.stringify(Object.fromEntries(this.#instances));
     await this.#components.store.write(DOCUMENT, new TextEncoder().encode(text));
   }
+}
+
+function closedPortsOf(spec: PlainSpec, hostPorts: Readonly<Record<string, number>>): ClosedPort[] {
+  const ports = spec.ports.map(({ containerPort, name, protocol, reach }) => {
+    const port = must(hostPorts[name], `a port for ${name}`);
+    return { port, protocol, reach, inside: containerPort ?? port };
+  });
+  return ports.flatMap(({ inside, port, protocol, reach }) => {
+    if (reach === 'network') return [];
+    const isOpened = ports.some(
+      (other) =>
+        other.reach === 'network' && other.inside === inside && other.protocol === protocol,
+    );
+    const containerPort = hasOwnNetwork(spec) && !isOpened ? inside : undefined;
+    return { port, containerPort, protocol, reach };
+  });
 }
 
 /** Within `shop`, the service `db.shop` is also `db`. */

@@ -41,7 +41,7 @@ export interface InstanceRunnerComponents {
   /** Where the instances of this node can be reached. */
   readonly address: () => string;
   readonly complete: CompleteAssignment;
-  readonly networks: Pick<InstanceNetworks, 'open' | 'remove'>;
+  readonly networks: Pick<InstanceNetworks, 'exited' | 'open' | 'remove'>;
   readonly artifacts: Pick<ArtifactLoader, 'place'>;
   readonly objects: Pick<ObjectSockets, 'prepare' | 'remove'>;
   readonly volumes: Pick<VolumeFolders, 'place'>;
@@ -119,6 +119,7 @@ export class InstanceRunner {
 
   async stop(effect: Effect<'stopInstance'>): Promise<AgentInput> {
     await this.#stop(effect);
+    this.#components.networks.exited(effect.id);
     return { type: 'instanceStopped', id: effect.id };
   }
 

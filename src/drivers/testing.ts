@@ -12,6 +12,7 @@ import { Prng } from '../core/base/prng.ts';
 import { ok } from '../core/base/result.ts';
 import type { Assignment } from '../core/model/messages.ts';
 import { silentLogger } from '../ports/logger.ts';
+import { withoutRules } from '../ports/network-rules.ts';
 import type { Runtime } from '../ports/runtime.ts';
 import { AgentDriver } from './agent-driver.ts';
 import type { AgentDriverComponents } from './agent-driver-components.ts';
@@ -72,7 +73,7 @@ export function testDriver(
         listen: () => Promise.reject(new Error('no service is used')),
         join: nothing,
       },
-      networkRules: { findObstacle: async () => 'in a test', replace: async () => undefined },
+      networkRules: withoutRules('in a test'),
       hostPorts: { pick: async () => 1 },
       secrets: noSecrets,
       objects: noObjects,

@@ -1,6 +1,6 @@
 /**
- * The rules of this machine's firewall for the instances of a node (ADR 0031). They stay when this
- * program ends.
+ * The rules of this machine's firewall for the instances of a node (ADR 0031, 0055). They stay
+ * when this program ends.
  */
 import type { PortSpec } from '../core/model/service.ts';
 
@@ -9,7 +9,15 @@ import type { PortSpec } from '../core/model/service.ts';
  * container has one. The user id is null for a container in the network of this machine: the
  * firewall cannot tell it from other programs.
  */
-export type Client = { readonly uid: number | null } | { readonly address: string | null };
+export type Client = { readonly uid: number | null } | ContainerClient;
+
+export interface ContainerClient {
+  readonly address: string | null;
+  /** The address of this machine in the container's network. Only while the container runs. */
+  readonly gateway?: string | undefined;
+  /** Of its main process. Undefined: it does not run, or this program cannot see it. */
+  readonly pid?: number | undefined;
+}
 
 export interface ServiceAddress {
   /** Each TCP and UDP port of this address leads to the listener. */
@@ -20,6 +28,8 @@ export interface ServiceAddress {
 /** A port of an instance that not everyone may reach. */
 export interface ClosedPort extends Pick<PortSpec, 'protocol'> {
   readonly port: number;
+  /** At the own address of a container. Undefined: it has none, or another port opens this one. */
+  readonly containerPort?: number | undefined;
   /** `node`: all programs of this machine. `services`: only tendril, which connects services. */
   readonly reach: Exclude<PortSpec['reach'], 'network'>;
 }
@@ -36,4 +46,30 @@ export interface NetworkRules {
   findObstacle(): Promise<string | null>;
   /** Replaces all rules of the node at once. */
   replace(rules: readonly InstanceRules[]): Promise<void>;
+  /** Whether the kernel still has exactly the rules of the last `replace`. */
+  isIntact(): Promise<boolean>;
+  /** Reports changes of the machine's firewall by any program. The returned function stops it. */
+  watch(listener: FirewallListener): () => void;
+  /**
+   * Closes ports in the network namespace of a running container, until it exits. Resolves to the
+   * reason if that is not possible, otherwise to null.
+   */
+  closeInside(container: ContainerClient, closed: readonly ClosedPort[]): Promise<string | null>;
+}
+
+/** For simulations and tests: a machine that can have no rules. */
+export function withoutRules(obstacle: string): NetworkRules {
+  return {
+    findObstacle: async () => obstacle,
+    replace: async () => undefined,
+    isIntact: async () => true,
+    watch: () => () => undefined,
+    closeInside: async () => obstacle,
+  };
+}
+
+export interface FirewallListener {
+  changed(): void;
+  /** No more changes are reported. */
+  ended(): void;
 }

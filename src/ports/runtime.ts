@@ -47,7 +47,7 @@ import type { Assignment, Endpoint } from '../core/model/messages.ts';
 import type { SecretContents } from '../core/model/secrets.ts';
 import type { PortSpec, RuntimeName } from '../core/model/service.ts';
 import type { ClaimedDevices } from './devices.ts';
-import type { Client } from './network-rules.ts';
+import type { Client, ContainerClient } from './network-rules.ts';
 import type { FileOwner, WrittenSecrets } from './secret-files.ts';
 import type { PlacedVolume } from './volume-folders.ts';
 
@@ -78,8 +78,11 @@ export interface PlacedArtifact {
 export interface InstanceNetwork {
   /** Addresses by name, for the `/etc/hosts` of the instance. */
   readonly hosts: Readonly<Record<string, string>>;
-  /** Sets the rules of the firewall. To be called again when the client gets another address. */
-  admit(client: Client): Promise<void>;
+  /**
+   * Sets the rules of the firewall. To be called again when the client gets another address.
+   * Resolves to a warning if a port stays open.
+   */
+  admit(client: Client): Promise<string | undefined>;
 }
 
 export interface StartRequest {
@@ -244,6 +247,8 @@ export interface Runtime {
   readFile(id: string, path: string): AsyncIterable<Uint8Array>;
   /** Where instances with a network of their own reach programs of this machine. */
   hostAddress?(): Promise<string>;
+  /** For instances with an address of their own. Null: the instance does not run. */
+  networkClient?(id: string): Promise<ContainerClient | null>;
   /** Releases the resources of this process. The instances continue. */
   close(): Promise<void>;
 }

@@ -19,6 +19,7 @@ import type { ParentLinkComponents } from '../drivers/parent-link.ts';
 import { TaskDriver } from '../drivers/task-driver.ts';
 import type { Clock } from '../ports/clock.ts';
 import { silentLogger } from '../ports/logger.ts';
+import { withoutRules } from '../ports/network-rules.ts';
 import { SimulatedHostPorts } from './host-ports.ts';
 import { Machine, type MachineComponents } from './kernel/machine.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';
@@ -118,7 +119,7 @@ export function newAgent(
         listen: async () => ({ port: 1, close: () => undefined }),
         join: () => undefined,
       },
-      networkRules: { findObstacle: async () => 'simulated', replace: async () => undefined },
+      networkRules: withoutRules('simulated'),
       runtimes: init.runtimes.map((name) => new SimulatedRuntime(host, name, lifetime)),
       meter: {
         load: () => 0.1,

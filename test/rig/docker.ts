@@ -57,7 +57,7 @@ export interface DockerRigOptions {
   /** A private engine, also if the machine has one. */
   readonly own?: boolean;
   /** Where a private engine and its containers live; undefined: on the machine's own network. */
-  readonly place?: NetworkHost;
+  readonly place?: Pick<NetworkHost, 'command'>;
   /** More flags for a private `dockerd`. */
   readonly flags?: readonly string[];
 }

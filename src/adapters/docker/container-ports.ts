@@ -5,7 +5,9 @@
 import { readFileSync } from 'node:fs';
 import type { Endpoint } from '../../core/model/messages.ts';
 import type { PortSpec } from '../../core/model/service.ts';
+import type { ContainerClient } from '../../ports/network-rules.ts';
 import type { ListeningProcess } from '../../ports/runtime.ts';
+import type { InspectedContainer } from './engine-schemas.ts';
 
 /**
  * Returns the TCP ports on which programs listen in the network namespace of a process; null when
@@ -50,6 +52,18 @@ export function listeningProcessOf(
     ports: ports.map((spec) => portInContainer(main, spec)),
     // The engine publishes ports in the network of this machine, where this program is, too.
     proxy: gateway === '' ? undefined : { pid: process.pid, ports: published, address: gateway },
+  };
+}
+
+/** Null if the container has no address, as after its exit. */
+export function clientOf(container: InspectedContainer | null): ContainerClient | null {
+  const [own] = Object.values(container?.NetworkSettings?.Networks ?? {});
+  if (!container || !own?.IPAddress) return null;
+  const { Pid: pid } = container.State;
+  return {
+    address: own.IPAddress,
+    gateway: own.Gateway || undefined,
+    pid: isHere({ containerId: container.Id, pid }) ? pid : undefined,
   };
 }
 

@@ -27,7 +27,6 @@ import type {
   CommandRequest,
   Detection,
   FoundInstance,
-  InstanceNetwork,
   InstanceSecrets,
   ListeningProcess,
   LogQuery,
@@ -51,7 +50,12 @@ import { DEVICE_GROUP } from './container-devices.ts';
 import { runs, startRefusal } from './container-exit.ts';
 import { ContainerFiles } from './container-files.ts';
 import { type ContainerInstance, ContainerInstances } from './container-instances.ts';
-import { closedPortsOf, type ListeningPorts, listeningProcessOf } from './container-ports.ts';
+import {
+  clientOf,
+  closedPortsOf,
+  type ListeningPorts,
+  listeningProcessOf,
+} from './container-ports.ts';
 import { EngineApi, type EngineInfo } from './engine-api.ts';
 import { EngineExecs } from './engine-execs.ts';
 import { engineSocketPath } from './engine-socket.ts';
@@ -190,7 +194,10 @@ export class ContainerRuntime implements Runtime {
       const instance = known?.fingerprint === config.fingerprint ? known : await create();
       await request.network?.admit(spec.hostNetwork ? { uid: null } : { address: null });
       const endpoints = await this.#run(instance, spec.files, create);
-      if (request.network && !spec.hostNetwork) await this.#admit(id, request.network);
+      // The engine gives the container its address when it starts.
+      const client = request.network && !spec.hostNetwork && (await this.networkClient(id));
+      const warning = client && (await request.network?.admit(client));
+      if (warning) request.onWarning?.(warning);
       return endpoints;
     });
   }
@@ -203,6 +210,10 @@ export class ContainerRuntime implements Runtime {
       'node_unsuitable',
       'spec.uses: the network of the containers has no IPv4 address of this machine',
     );
+  }
+
+  async networkClient(id: string) {
+    return clientOf(await this.#engine.inspectContainer(containerName(this.#node, id)));
   }
 
   async closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]> {
@@ -312,13 +323,6 @@ export class ContainerRuntime implements Runtime {
     const [network] = Object.values(container?.NetworkSettings?.Networks ?? {});
     instance.gateway = network?.Gateway ?? '';
     instance.pid = container?.State.Pid ?? 0;
-  }
-
-  /** The engine gives the container its address when it starts. */
-  async #admit(id: string, network: InstanceNetwork): Promise<void> {
-    const container = await this.#engine.inspectContainer(containerName(this.#node, id));
-    const [own] = Object.values(container?.NetworkSettings?.Networks ?? {});
-    if (own?.IPAddress) await network.admit({ address: own.IPAddress });
   }
 
   #engineInfo(): Promise<EngineInfo> {

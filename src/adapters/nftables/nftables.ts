@@ -1,23 +1,42 @@
 /** Network rules in nftables, the firewall of Linux. Each node has a table of its own. */
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { promisify } from 'node:util';
 import { CodedError } from '../../core/model/errors.ts';
-import type { InstanceRules, NetworkRules } from '../../ports/network-rules.ts';
-import { rulesetOf } from './ruleset.ts';
+import type {
+  ClosedPort,
+  ContainerClient,
+  FirewallListener,
+  InstanceRules,
+  NetworkRules,
+} from '../../ports/network-rules.ts';
+import { containerRulesetOf, type Family, type Table, tableOf } from './ruleset.ts';
 
 const TIMEOUT_MS = 10_000;
+/** Enough for 100,000 rules. */
+const LISTING_BYTES = 16 * 2 ** 20;
 /** Some users have a PATH without the folders for administrators. */
 const PATH = `${process.env.PATH ?? ''}:/usr/sbin:/sbin`;
+const ENV = { LC_ALL: 'C', PATH };
 /** Rules of each kind, to ask whether the kernel accepts them. */
-const SAMPLE: readonly InstanceRules[] = [{ uid: 0 }, { address: '198.18.0.1' }].map((client) => ({
+const SAMPLE: readonly InstanceRules[] = [
+  { uid: 0 },
+  { address: '198.18.0.1', gateway: '198.18.0.3' },
+].map((client) => ({
   client,
   services: [{ address: '198.18.0.2', listener: { host: '127.0.0.1', port: 1 } }],
-  closed: [{ port: 1, protocol: 'tcp', reach: 'services' }],
+  closed: [{ port: 1, containerPort: 1, protocol: 'tcp', reach: 'services' }],
 }));
 
 export class Nftables implements NetworkRules {
   readonly #table: string;
   #isPossible = false;
+  /** Whether the kernel has tables for bridges. Undefined until the first write. */
+  #hasBridges: boolean | undefined;
+  /** The tables of the last write, and how the kernel listed them then. Null: the write failed. */
+  #written: { readonly tables: readonly Table[]; readonly listing: Promise<string | null> } | null =
+    null;
 
   /** `node`: distinguishes the node from others on the machine. */
   constructor(node: string) {
@@ -28,7 +47,7 @@ export class Nftables implements NetworkRules {
     if (this.#isPossible) return null;
     if (process.getuid?.() !== 0) return 'tendril does not run as root';
     try {
-      await this.#run(['--check', '-f', '-'], rulesetOf(this.#table, SAMPLE));
+      await this.#check('inet');
       this.#isPossible = true;
       return null;
     } catch (error) {
@@ -37,23 +56,111 @@ export class Nftables implements NetworkRules {
   }
 
   async replace(rules: readonly InstanceRules[]): Promise<void> {
-    await this.#run(['-f', '-'], rulesetOf(this.#table, rules)).catch((error: unknown) => {
+    this.#written = null;
+    const families: Family[] = (await this.#findBridges()) ? ['inet', 'bridge'] : ['inet'];
+    const own = await Promise.all(rules.map(withOwnGateway));
+    const all = families.map((family) => tableOf(family, this.#table, own));
+    await run('nft', ['-f', '-'], all.map(({ text }) => text).join('')).catch((error: unknown) => {
       throw new CodedError('runtime_failed', `the rules of the firewall: ${problemOf(error)}`);
     });
+    const tables = all.filter(({ objects }) => objects > 0);
+    // The start of an instance does not wait for the listing.
+    this.#written = { tables, listing: this.#list(tables).catch(() => null) };
   }
 
-  async #run(args: readonly string[], text: string): Promise<void> {
-    const running = promisify(execFile)('nft', args, {
-      env: { LC_ALL: 'C', PATH },
-      timeout: TIMEOUT_MS,
+  async isIntact(): Promise<boolean> {
+    const written = this.#written;
+    const expected = (await written?.listing) ?? null;
+    return written !== null && expected !== null && expected === (await this.#list(written.tables));
+  }
+
+  watch(listener: FirewallListener): () => void {
+    // The signal ends the monitor if this program is killed.
+    const monitor = spawn('setpriv', ['--pdeathsig', 'TERM', 'nft', 'monitor'], {
+      env: ENV,
+      stdio: ['ignore', 'pipe', 'ignore'],
     });
-    running.child.stdin?.on('error', () => undefined).end(text);
-    await running;
+    const ended = () => listener.ended();
+    monitor.on('error', () => undefined).once('close', ended);
+    monitor.stdout?.on('data', () => listener.changed());
+    return () => {
+      monitor.off('close', ended).kill();
+      monitor.stdout?.destroy();
+    };
+  }
+
+  async closeInside(
+    { address, gateway, pid }: ContainerClient,
+    closed: readonly ClosedPort[],
+  ): Promise<string | null> {
+    if (!address || !gateway || !pid || !(await isOwnAddress(gateway)))
+      return 'the container is not on a bridge of this machine';
+    const namespace = `/proc/${pid}/ns/net`;
+    try {
+      const text = containerRulesetOf({ address, gateway }, closed);
+      await run('nsenter', [`--net=${namespace}`, 'nft', '-f', '-'], text);
+    } catch (error) {
+      return existsSync(namespace) ? problemOf(error) : null; // it has exited
+    }
+    return (await this.#findBridges()) ? null : 'the kernel lacks nftables for bridges';
+  }
+
+  async #findBridges(): Promise<boolean> {
+    this.#hasBridges ??= await this.#check('bridge').then(
+      () => true,
+      () => false,
+    );
+    return this.#hasBridges;
+  }
+
+  #check(family: Family): Promise<string> {
+    return run('nft', ['--check', '-f', '-'], tableOf(family, this.#table, SAMPLE).text);
+  }
+
+  /** Null if a table is missing, or has more or fewer rules than were written. */
+  async #list(tables: readonly Table[]): Promise<string | null> {
+    let listing = '';
+    for (const { family, objects } of tables) {
+      const text = await run('nft', ['--handle', 'list', 'table', family, this.#table]).catch(
+        (error: unknown) => {
+          if (problemOf(error).includes('No such file or directory')) return '';
+          throw new CodedError('runtime_failed', `the rules of the firewall: ${problemOf(error)}`);
+        },
+      );
+      if (text.split('# handle ').length - 1 !== objects) return null;
+      listing += text;
+    }
+    return listing;
   }
 }
 
+async function run(program: string, args: readonly string[], input = ''): Promise<string> {
+  const options = { env: ENV, timeout: TIMEOUT_MS, maxBuffer: LISTING_BYTES };
+  const running = promisify(execFile)(program, args, options);
+  running.child.stdin?.on('error', () => undefined).end(input);
+  return (await running).stdout;
+}
+
+/** An engine can be set up with the router of the LAN as gateway, whose frames must pass. */
+async function withOwnGateway(rules: InstanceRules): Promise<InstanceRules> {
+  const { client, closed } = rules;
+  if ('uid' in client || !client.gateway || closed.length === 0) return rules;
+  if (await isOwnAddress(client.gateway)) return rules;
+  return { ...rules, client: { address: client.address } };
+}
+
+/** `os.networkInterfaces` omits a bridge until it has noticed its first container. */
+function isOwnAddress(host: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer((socket) => socket.destroy()).on('error', () => resolve(false));
+    server.listen({ host, port: 0 }, () => server.close(() => resolve(true)));
+  });
+}
+
 function problemOf(error: unknown): string {
-  const { code, stderr } = error as { readonly code?: unknown; readonly stderr?: unknown };
+  const { code, path, stderr } = error as Readonly<Record<string, unknown>>;
+  if (code === 'ENOENT' && path === 'nsenter')
+    return 'nsenter is not installed; it is part of util-linux';
   if (code === 'ENOENT') return 'nft is not installed; it is part of nftables';
   const [line] = String(stderr || error)
     .trim()

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Network, type NetworkHost } from '../../../test/rig/network.ts';
 import type { InstanceRules } from '../../ports/network-rules.ts';
-import { rulesetOf } from './ruleset.ts';
+import { tableOf } from './ruleset.ts';
 
 let network: Network;
 let machine: NetworkHost;
@@ -42,7 +42,11 @@ const ask = (host: NetworkHost, uid: number, address: string, port: number) =>
   run(host, uid, `(exec 3<>/dev/tcp/${address}/${port} && cat <&3) 2> /dev/null || echo refused`);
 
 async function setRules(instances: readonly InstanceRules[]): Promise<void> {
-  await run(machine, 0, `nft -f - <<'END'\n${rulesetOf('tendril-test', instances)}\nEND`);
+  await run(
+    machine,
+    0,
+    `nft -f - <<'END'\n${tableOf('inet', 'tendril-test', instances).text}\nEND`,
+  );
 }
 
 it('leads an instance to the services that it uses, and closes ports for others', async () => {

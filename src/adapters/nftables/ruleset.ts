@@ -6,6 +6,11 @@
  *   guard_sent       refuses what programs of this machine may not reach. It comes before all
  *                    chains that change addresses
  *   guard_received   refuses what containers and other machines may not reach
+ *   guard_routed     refuses the same on the way to the own address of a container
+ *   guard_bridged    keeps containers from posing as this machine. It is in a table for bridges
+ *
+ * Packets between containers pass these chains only with the module br_netfilter. So a container
+ * with closed ports also has rules in its own network namespace (ADR 0055).
  */
 import type {
   Client,
@@ -15,30 +20,73 @@ import type {
 } from '../../ports/network-rules.ts';
 
 const CHAINS = {
-  lead_program: 'type nat hook output priority -100',
-  lead_container: 'type nat hook prerouting priority -100',
-  guard_sent: 'type filter hook output priority -150',
-  guard_received: 'type filter hook input priority 0',
+  inet: {
+    lead_program: 'type nat hook output priority -100',
+    lead_container: 'type nat hook prerouting priority -100',
+    guard_sent: 'type filter hook output priority -150',
+    guard_received: 'type filter hook input priority 0',
+    guard_routed: 'type filter hook forward priority 0',
+  },
+  bridge: { guard_bridged: 'type filter hook forward priority -200' },
 };
+export type Family = keyof typeof CHAINS;
 /** While nothing listens on a port, a client may have it. */
 const TO_LISTENER = 'ct direction original';
 const PROTOCOLS = 'meta l4proto { tcp, udp }';
-type Rule = readonly [chain: keyof typeof CHAINS, text: string];
+type Rule = readonly [chain: keyof (typeof CHAINS.inet & typeof CHAINS.bridge), text: string];
 
-/** The text replaces the table in one step. Without rules, it removes the table. */
-export function rulesetOf(table: string, instances: readonly InstanceRules[]): string {
-  // The first line makes sure that there is a table to delete.
-  const removal = `table inet ${table}\ndelete table inet ${table}\n`;
+export interface Table {
+  readonly family: Family;
+  /** Replaces the table in one step. Without rules, it removes the table. */
+  readonly text: string;
+  /** The number of its rules and chains, and the table itself. 0 if it is removed. */
+  readonly objects: number;
+}
+
+export function tableOf(family: Family, name: string, instances: readonly InstanceRules[]): Table {
   const rules = instances.flatMap(({ client, closed, services }) => [
     ...services.flatMap((service) => serviceRules(client, service)),
-    ...closed.flatMap((port) => closingRules(client, port)),
+    ...closed.flatMap((port) => [...closingRules(client, port), ...addressRules(client, port)]),
   ]);
-  if (rules.length === 0) return removal;
-  const chains = Object.entries(CHAINS).map(([name, type]) => {
-    const own = rules.flatMap(([chain, text]) => (chain === name ? text : []));
-    return `  chain ${name} {\n${[type, ...own].map((line) => `    ${line}\n`).join('')}  }\n`;
+  const chains = Object.entries(CHAINS[family]).map(([chain, type]) => {
+    const own = rules.flatMap(([of, text]) => (of === chain ? text : []));
+    return { name: chain, type, rules: [...new Set(own)] };
   });
-  return `${removal}table inet ${table} {\n${chains.join('')}}\n`;
+  return writeTable(family, name, chains);
+}
+
+/** For the network namespace of a container, which accepts only itself and this machine. */
+export function containerRulesetOf(
+  { address, gateway }: { readonly address: string; readonly gateway: string },
+  closed: readonly ClosedPort[],
+): string {
+  const refusals = closed.flatMap(({ containerPort: port, protocol }) => {
+    if (port === undefined) return [];
+    // Without state for TCP, so that a connection from before these rules ends too.
+    return protocol === 'tcp'
+      ? `tcp dport ${port} reject`
+      : `udp dport ${port} ${TO_LISTENER} reject`;
+  });
+  const rules = ['iifname "lo" accept', `ip saddr ${gateway} ip daddr ${address} accept`];
+  const chain = { name: 'guard_received', type: CHAINS.inet.guard_received };
+  return writeTable('inet', 'tendril', [{ ...chain, rules: [...rules, ...refusals] }]).text;
+}
+
+function writeTable(
+  family: Family,
+  name: string,
+  chains: readonly { name: string; type: string; rules: readonly string[] }[],
+): Table {
+  const table = `table ${family} ${name}`;
+  // The first line makes sure that there is a table to delete.
+  const removal = `${table}\ndelete ${table}\n`;
+  const count = chains.flatMap(({ rules }) => rules).length;
+  if (count === 0) return { family, text: removal, objects: 0 };
+  const texts = chains.map(({ name: chain, rules, type }) => {
+    return `  chain ${chain} {\n${[type, ...rules].map((line) => `    ${line}\n`).join('')}  }\n`;
+  });
+  const text = `${removal}${table} {\n${texts.join('')}}\n`;
+  return { family, text, objects: 1 + chains.length + count };
 }
 
 function serviceRules(client: Client, { address, listener }: ServiceAddress): Rule[] {
@@ -68,4 +116,19 @@ function closingRules(client: Client, { port, protocol, reach }: ClosedPort): Ru
   // Tendril runs as root. The commands of health checks run as the instance.
   const users = 'uid' in client && client.uid !== null ? `{ 0, ${client.uid} }` : '0';
   return [remote, ['guard_sent', `oifname "lo" ${packets} meta skuid != ${users} reject`]];
+}
+
+/** The container accepts the address of this machine. These rules decide who may use that. */
+function addressRules(client: Client, { containerPort, protocol, reach }: ClosedPort): Rule[] {
+  if ('uid' in client || !client.gateway || containerPort === undefined) return [];
+  const packets = `ip daddr ${client.address} ${protocol} dport ${containerPort} ${TO_LISTENER}`;
+  const others: Rule[] = [
+    ['guard_routed', `${packets} reject`],
+    // Frames of this machine do not pass this chain, so these are forged, with CAP_NET_RAW.
+    ['guard_bridged', `ip saddr ${client.gateway} drop`],
+    ['guard_bridged', `arp saddr ip ${client.gateway} drop`],
+  ];
+  return reach === 'node'
+    ? others
+    : [...others, ['guard_sent', `${packets} meta skuid != 0 reject`]];
 }

@@ -182,6 +182,9 @@ export class Agent {
       case 'diskMeasured':
         this.#resources.diskMeasured(input.freeBytes);
         return;
+      case 'firewallRestored':
+        this.#resources.firewallRestoredAtMs = nowMs;
+        return;
       case 'uplinkOpened':
         this.#absence.end();
         this.#parent.linkOpened(input.session, nowMs);

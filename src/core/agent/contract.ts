@@ -112,6 +112,8 @@ export type AgentInput =
     }
   /** `freeBytes`: 0 while writes fail because the disk is full. */
   | { readonly type: 'diskMeasured'; readonly freeBytes: number }
+  /** Another program had removed or changed the firewall rules of the node, and they are back. */
+  | { readonly type: 'firewallRestored' }
   /** All devices of the node, with their users. */
   | { readonly type: 'devicesChanged'; readonly devices: readonly DeviceReport[] }
   /** A device of the instance has disappeared. */

@@ -49,6 +49,7 @@ export class NodeResources {
   /** What tasks reserve. No instance gets it. */
   taskRoom: ResourceVector = ZERO;
   taskTenants: readonly Tenant[] = [];
+  firewallRestoredAtMs: number | undefined;
   // As measured, but only large changes are kept: each one is reported to the parent.
   #freeDiskBytes = Number.POSITIVE_INFINITY;
   #roundTripMs: number | undefined;
@@ -156,6 +157,7 @@ export class NodeResources {
       taskRoom: this.taskRoom,
       load: this.#load,
       roundTripMs: this.#roundTripMs,
+      firewallRestoredAtMs: this.firewallRestoredAtMs,
       isDiskFull: this.isDiskFull,
     });
     const previous = this.#summary;

@@ -44,6 +44,7 @@ export interface NodeCapacity {
   readonly labels: Readonly<Record<string, string>>;
   readonly position?: Position | undefined;
   readonly isDiskFull?: boolean;
+  readonly firewallRestoredAtMs?: number | undefined;
   readonly devices?: readonly DeviceReport[];
 }
 
@@ -70,6 +71,7 @@ export function summaryOfNode(node: NodeCapacity): Summary {
     nodeNames: [node.name],
     namesComplete: true,
     ...(node.isDiskFull ? { isDiskFull: true } : {}),
+    ...(node.firewallRestoredAtMs ? { firewallRestoredAtMs: node.firewallRestoredAtMs } : {}),
     ...(node.taskRoom && !fits(node.taskRoom, ZERO) ? { taskRoom: node.taskRoom } : {}),
   };
 }
@@ -81,12 +83,14 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
   let free = ZERO;
   let taskRoom = ZERO;
   let load = 0;
+  let firewallRestoredAtMs = 0;
   for (const summary of summaries) {
     nodes = Math.min(nodes + summary.nodes, SUMMARY_MAX.nodes);
     total = limited(add(total, summary.total));
     free = limited(add(free, summary.free));
     if (summary.taskRoom) taskRoom = limited(add(taskRoom, summary.taskRoom));
     load += summary.load * summary.nodes;
+    firewallRestoredAtMs = Math.max(firewallRestoredAtMs, summary.firewallRestoredAtMs ?? 0);
   }
   const unavailable = summaries.flatMap((summary) => summary.unavailable ?? []);
   const groups = gather(
@@ -110,6 +114,7 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
     ...mergeNames(summaries),
     ...(summaries.some(({ isDiskFull }) => isDiskFull) ? { isDiskFull: true } : {}),
     ...(summaries.some(({ isIncomplete }) => isIncomplete) ? { isIncomplete: true } : {}),
+    ...(firewallRestoredAtMs ? { firewallRestoredAtMs } : {}),
     ...(fits(taskRoom, ZERO) ? {} : { taskRoom }),
     ...(unavailable.length > 0 ? { unavailable: mergeUnavailable(unavailable) } : {}),
   };

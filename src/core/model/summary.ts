@@ -103,6 +103,8 @@ export const summarySchema = z.strictObject({
    * not save an assignment.
    */
   isDiskFull: z.optional(z.literal(true)),
+  /** When a node last had to restore its firewall rules, by its own clock. */
+  firewallRestoredAtMs: z.optional(z.number().check(z.minimum(0))),
   /** The cluster has restarted, and some of its nodes have not connected yet. */
   isIncomplete: z.optional(z.literal(true)),
   unavailable: z.optional(unavailableNodesSchema),

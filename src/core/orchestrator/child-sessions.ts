@@ -22,6 +22,7 @@ import {
   isLate,
   isSilent,
 } from './failure-detection.ts';
+import { noticeRestoredFirewall } from './firewall-events.ts';
 import { noticeFullDisk } from './full-disk.ts';
 import { HelloParts } from './hello-parts.ts';
 import { noteFailure, noteReport } from './instance-events.ts';
@@ -100,6 +101,7 @@ export class ChildSessions {
     const { name, kind } = member.record;
     const isKnown = isKnownVersion(state, member, hello);
     noticeFullDisk(this.#context, member, link.summary, hello.summary);
+    noticeRestoredFirewall(this.#context, member, link.summary, hello.summary);
     for (const report of hello.instances)
       if (isKnown && state.instances.get(report.id)?.child === name)
         noteFailure(this.#context, name, report, link.instances.get(report.id), true);
@@ -143,6 +145,7 @@ export class ChildSessions {
     if (report.tasks) this.#tasks.reported(name, report.tasks);
     if (report.summary) {
       noticeFullDisk(this.#context, member, summary, report.summary);
+      noticeRestoredFirewall(this.#context, member, summary, report.summary);
       if (summary === null || !isSameExceptLoad(summary, report.summary))
         observations.roomChanged(name, nowMs);
       feed.capacityFreed();

@@ -1,0 +1,154 @@
+/**
+ * Who reaches the ports of a container (ADR 0055), with a real node, engine and firewall. It
+ * changes the firewall, so call it only within `inOwnNetwork`.
+ */
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { serviceSchema } from '../../src/core/model/service.ts';
+import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import type { EngineRig } from '../rig/docker.ts';
+
+const [OPEN, NODE, SERVICES] = [8001, 8002, 8003];
+const NOBODY = 'setpriv --reuid=65534 --clear-groups';
+const RESTORED = 'the firewall rules were missing or changed, and have been restored';
+
+async function sh(script: string): Promise<string> {
+  return (await promisify(execFile)('sh', ['-ec', script])).stdout.trim();
+}
+
+/** The ports that answer at this address. `prefix`: the command that leads to the client. */
+async function reached(prefix: string, address: string): Promise<number[]> {
+  const ask = (port: number) =>
+    sh(`${prefix} busybox timeout 3 busybox nc ${address} ${port} < /dev/null`).catch(() => '');
+  return (await Promise.all([OPEN, NODE, SERVICES].map(ask))).filter(Boolean).map(Number);
+}
+
+class Machine {
+  readonly site: Deployment;
+  readonly #engine: EngineRig;
+
+  constructor(site: Deployment, engine: EngineRig) {
+    this.site = site;
+    this.#engine = engine;
+  }
+
+  async run(name: string, spec: object): Promise<void> {
+    const head = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name } };
+    const manifest = { ...head, spec: { runtime: 'container', stopGrace: '1s', ...spec } };
+    await this.site.api('root').apply([serviceSchema.parse(manifest)], { dryRun: false });
+    await this.site.running('root', name, 1, 60_000);
+  }
+
+  async container(service: string) {
+    const id = await this.#engine.docker(
+      'ps',
+      '-q',
+      '--filter',
+      `label=tendril.service=${service}`,
+    );
+    const [{ NetworkSettings, State }] = JSON.parse(await this.#engine.docker('inspect', id));
+    const { Gateway: gateway, IPAddress: address } = NetworkSettings;
+    return { id, address, gateway, enter: `nsenter --net=/proc/${State.Pid}/ns/net` };
+  }
+
+  async restorations(): Promise<number> {
+    const events = await this.site.api('root').events();
+    return events.filter(({ message }) => message === RESTORED).length;
+  }
+}
+
+/** Another machine, which routes everything through this one. */
+async function addNeighbour(): Promise<ChildProcess> {
+  const neighbour = spawn('unshare', ['--net', 'sh', '-c', 'echo; exec sleep 1000000']);
+  await once(neighbour.stdout, 'data');
+  const there = `nsenter --net=/proc/${neighbour.pid}/ns/net`;
+  await sh(`ip link add lan type veth peer name eth0 netns ${neighbour.pid}
+    ip address add 192.0.2.1/24 dev lan; ip link set lan up
+    ${there} ip address add 192.0.2.2/24 dev eth0; ${there} ip link set eth0 up
+    ${there} ip route add default via 192.0.2.1`);
+  return neighbour;
+}
+
+export function closedPortsConformance(engine: () => EngineRig, image: string): void {
+  describe('closed ports', () => {
+    let machine: Machine;
+    let neighbour: ChildProcess;
+
+    beforeAll(async () => {
+      const env = { DOCKER_HOST: engine().dockerHost };
+      machine = new Machine(await startDeployment({ rootWorks: true, env }), engine());
+      neighbour = await addNeighbour();
+      const reaches = { network: OPEN, node: NODE, services: SERVICES };
+      const servers = Object.values(reaches).map((port) => `nc -ll -p ${port} -e echo ${port} &`);
+      const ports = Object.entries(reaches).map(([reach, containerPort]) => {
+        return { name: reach, containerPort, reach };
+      });
+      await machine.run('db', { image, command: ['sh', '-c', `${servers.join(' ')} wait`], ports });
+      const uses = [{ service: 'db', port: 'services' }];
+      await machine.run('app', { image, command: ['sleep', '1000000'], uses });
+    });
+    afterAll(async () => {
+      neighbour?.kill();
+      await machine?.site.close();
+    });
+
+    containerTests(() => machine, engine);
+    machineTests(() => ({ machine, lan: `nsenter --net=/proc/${neighbour.pid}/ns/net` }));
+  });
+}
+
+function containerTests(machine: () => Machine, engine: () => EngineRig): void {
+  test.each([1, 0])('another container reaches only open ports; br_netfilter: %d', async (on) => {
+    const setting = '/proc/sys/net/bridge/bridge-nf-call-iptables';
+    await sh(`[ ! -e ${setting} ] || echo ${on} > ${setting}`);
+    const [db, app] = [await machine().container('db'), await machine().container('app')];
+    expect(await reached(app.enter, db.address)).toEqual([OPEN]);
+    expect(await reached(db.enter, db.address)).toEqual([OPEN, NODE, SERVICES]);
+    const used = await engine().docker('exec', app.id, 'sh', '-c', 'sleep 1 | nc db 5432');
+    expect(used).toBe(String(SERVICES));
+  });
+
+  test('a container cannot pose as its node', async () => {
+    const [db, app] = [await machine().container('db'), await machine().container('app')];
+    const route = `${db.address} dev eth0 src ${db.gateway}`;
+    // A container could send the same frames with raw sockets.
+    await sh(`${app.enter} sh -ec 'ip address add ${db.gateway}/32 dev eth0
+      ip route add ${route}; ip neighbour flush all'`);
+    try {
+      expect(await reached(app.enter, db.address)).toEqual([]);
+    } finally {
+      await sh(`${app.enter} ip address delete ${db.gateway}/32 dev eth0`);
+    }
+  });
+}
+
+function machineTests(context: () => { machine: Machine; lan: string }): void {
+  test('programs of the node reach the address of a container as its ports allow', async () => {
+    const { address } = await context().machine.container('db');
+    expect(await reached(NOBODY, address)).toEqual([OPEN, NODE]);
+  });
+
+  // After the first of these, no rule of the engine protects the container.
+  test.each([
+    'flush ruleset',
+    'delete table inet $table',
+    'flush table bridge $table',
+    'insert rule inet $table guard_sent accept',
+  ])('the rules are back within 10 s after `nft %s`, with an event', async (command) => {
+    const { lan, machine } = context();
+    const before = await machine.restorations();
+    const list = 'nft list table inet $table; nft list table bridge $table';
+    const run = (script: string) => sh(`table=tendril-${machine.site.root.uid}; ${script}`);
+    const rules = await run(list);
+    await run(`nft ${command}`);
+    const areBack = async () => (await run(list).catch(() => '')) === rules;
+    await machine.site.until('the rules are back', areBack, 10_000);
+    const hasEvent = async () => (await machine.restorations()) === before + 1;
+    await machine.site.until('there is one more event', hasEvent, 10_000);
+    const { address } = await machine.container('db');
+    expect(await reached(NOBODY, address)).toEqual([OPEN, NODE]);
+    expect(await reached(lan, address)).toEqual([OPEN]);
+  });
+}
