@@ -39,7 +39,7 @@ export class DnsServer {
   readonly #admit = shareConnections(limits.dnsConnections, limits.dnsConnectionsPerAddress);
   readonly #datagrams = new NetworkRates();
   readonly #truncations = new NetworkRates();
-  /** By address, which cannot be forged over TCP, so that a client does not block its neighbours. */
+  /** By address, which TCP cannot forge, so that a client does not block its neighbours. */
   readonly #messages = new NetworkRates(machineOf);
   /** Separate, so that datagrams with false senders do not keep TCP from answering. */
   readonly #allDatagrams: TokenBucket;
