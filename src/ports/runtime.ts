@@ -35,7 +35,8 @@
  *  R14. The program and the commands of `execute` find the names in `network.hosts`, unless the
  *       service has `isolation: none`. `admit` is called before the program starts.
  *  R15. The instance finds its volumes at their paths, and its user can write to them. `remove`
- *       leaves them as they are.
+ *       leaves them as they are. In a container, an empty volume first gets the files that the image
+ *       has at its path, and the owner and mode of that folder unless it belongs to root.
  *  R16. With `streams`, a command reads its input to the end, and its standard error is separate.
  *       In a terminal it has the given size and type, and Ctrl-C interrupts it.
  *  R17. `measure` counts all processes of the instance, also those of its commands.
@@ -91,6 +92,11 @@ export interface StartRequest {
   readonly artifacts?: readonly PlacedArtifact[] | undefined;
   /** Folders that outlive the instance. undefined: it has none. */
   readonly volumes?: readonly PlacedVolume[] | undefined;
+  /**
+   * Returns the folder in which the service keeps the data in the `VOLUME`s of its image. Call it
+   * only if the image has some. undefined: that data ends with the instance.
+   */
+  readonly placeImageVolumes?: (() => Promise<string>) | undefined;
   /** The adapter lets the user of the instance open them. undefined: it has none. */
   readonly devices?: ClaimedDevices | undefined;
   /** undefined: it has none. */

@@ -6,6 +6,7 @@ import { afterAll, beforeAll } from 'vitest';
 import { closedPortsConformance } from '../conformance/closed-ports.ts';
 import { engineConformance } from '../conformance/container-engine.ts';
 import { containerFixture } from '../conformance/container-fixture.ts';
+import { volumeConformance } from '../conformance/container-volumes.ts';
 import { runtimeConformance } from '../conformance/runtime.ts';
 import type { EngineRig } from '../rig/docker.ts';
 import { inOwnNetwork } from '../rig/own-network.ts';
@@ -23,5 +24,6 @@ inOwnNetwork('Podman passes the suites of the container runtime', import.meta.fi
 
   runtimeConformance('container', () => containerFixture(rig, IMAGE));
   engineConformance('Podman', () => rig, IMAGE);
+  volumeConformance('Podman', () => rig);
   closedPortsConformance(() => rig, IMAGE);
 });

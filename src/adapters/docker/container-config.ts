@@ -12,11 +12,12 @@ import { type ImagePullPolicy, isImageArchive } from '../../core/model/container
 import { CodedError } from '../../core/model/errors.ts';
 import { IMAGE_NAME_HINT, isImageName } from '../../core/model/image-name.ts';
 import { type Endpoint, endpointOf, endpointSchema } from '../../core/model/messages.ts';
-import { requirePath } from '../../core/model/paths.ts';
+import { requirePath, toAbsolutePath } from '../../core/model/paths.ts';
 import { type ImageLogin, isForProgram } from '../../core/model/secrets.ts';
 import type { PortSpec, ServiceSpec } from '../../core/model/service.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
 import type { SecretFolder } from '../../ports/secret-files.ts';
+import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import { devicesOf } from './container-devices.ts';
 import type { EngineInfo } from './engine-api.ts';
 
@@ -26,6 +27,8 @@ const SERVICE_LABEL = 'tendril.service';
 /** See `StartRequest`. */
 const NOTE_LABEL = 'tendril.note';
 const ENDPOINTS_LABEL = 'tendril.endpoints';
+/** The folder with the data in the `VOLUME`s of its image. */
+export const IMAGE_VOLUMES_LABEL = 'tendril.image-volumes';
 /** A container whose fingerprint has changed cannot be started again. It is replaced. */
 const FINGERPRINT_LABEL = 'tendril.fingerprint';
 
@@ -38,10 +41,28 @@ export type ContainerSpec = Extract<ServiceSpec, { runtime: 'container' }>;
 export type ContainerLabels = Readonly<Record<string, string>> | null;
 
 export interface ContainerConfig {
-  readonly body: { readonly Image: string; readonly Labels: Readonly<Record<string, string>> };
+  readonly body: {
+    readonly Image: string;
+    readonly Labels: Readonly<Record<string, string>>;
+    readonly HostConfig: { readonly Mounts: readonly BindMount[] };
+  };
   readonly fingerprint: string;
   readonly endpoints: readonly Endpoint[];
   readonly image: ImageRequest;
+  readonly volumes: VolumeRequest;
+}
+
+interface BindMount {
+  readonly Type: string;
+  readonly Source: string;
+  readonly Target: string;
+  readonly ReadOnly: boolean;
+}
+
+interface VolumeRequest extends Pick<StartRequest, 'placeImageVolumes'> {
+  readonly declared: readonly PlacedVolume[];
+  /** All paths at which the spec mounts something. */
+  readonly mountPoints: readonly string[];
 }
 
 /** Where the image of a container comes from. */
@@ -127,6 +148,7 @@ export function containerConfig(
     [SERVICE_LABEL]: assignment.service,
     [ENDPOINTS_LABEL]: JSON.stringify(endpoints),
     [FINGERPRINT_LABEL]: fingerprint,
+    [IMAGE_VOLUMES_LABEL]: '', // otherwise the container inherits this label from its image
     ...(request.note === undefined ? {} : { [NOTE_LABEL]: request.note }),
   };
   // Not in the fingerprint: their introduction must not restart existing containers.
@@ -135,7 +157,35 @@ export function containerConfig(
   // Neither are secrets: labels are shown to more people than the environment.
   const Env = wordsOf({ ...secrets?.env, ...env });
   const whole = { ...body, Env, HostConfig, Labels: labels };
-  return { body: whole, fingerprint, endpoints, image };
+  const volumes = volumeRequestOf(request, spec, HostConfig.Mounts);
+  return { body: whole, fingerprint, endpoints, image, volumes };
+}
+
+function volumeRequestOf(
+  { placeImageVolumes, volumes = [] }: StartRequest,
+  { tmpfs = [] }: ContainerSpec,
+  mounts: readonly BindMount[],
+): VolumeRequest {
+  const paths = [...mounts.map(({ Target }) => Target), ...tmpfs.map(({ path }) => path)];
+  return { declared: volumes, mountPoints: paths.map(toAbsolutePath), placeImageVolumes };
+}
+
+/** Adds the mounts for the `VOLUME`s of the image. They are not part of the fingerprint. */
+export function withImageVolumes(
+  config: ContainerConfig,
+  folder: string,
+  volumes: readonly PlacedVolume[],
+): ContainerConfig {
+  const { HostConfig, Labels } = config.body;
+  const added = volumes.map(({ path, source }) => ({
+    ...{ Type: 'bind', Source: source, Target: path, ReadOnly: false },
+  }));
+  const body = {
+    ...config.body,
+    HostConfig: { ...HostConfig, Mounts: [...HostConfig.Mounts, ...added] },
+    Labels: { ...Labels, [IMAGE_VOLUMES_LABEL]: folder },
+  };
+  return { ...config, body };
 }
 
 function orEmpty(words: readonly string[]): readonly string[] {
@@ -161,7 +211,7 @@ function mountsOf(
   { artifacts = [], volumes = [] }: StartRequest,
   spec: ContainerSpec,
   secretFolders: readonly SecretFolder[],
-): object[] {
+): BindMount[] {
   const contents = [...secretFolders, ...artifacts.filter((file) => !isImageArchive(file))];
   return [
     ...spec.mounts.map((mount) => ({ ...mount, source: requirePath(mount.source, 'host') })),

@@ -12,13 +12,21 @@ import type { CreateOutcome } from './engine-api.ts';
 import type { InspectedContainer } from './engine-schemas.ts';
 import { parseImageReference } from './image-reference.ts';
 import type { ImageTransfers, ImageTransfersComponents } from './image-transfers.ts';
+import type { ImageVolumes } from './image-volumes.ts';
+
+interface ContainerCreatorComponents extends ImageTransfersComponents {
+  readonly imageVolumes: ImageVolumes;
+}
+
+/** `config`: as it was sent to the engine, with the volumes of the image. */
+type Creation = CreateOutcome & { readonly config: ContainerConfig };
 
 export class ContainerCreator {
-  readonly #components: ImageTransfersComponents;
+  readonly #components: ContainerCreatorComponents;
   readonly #instances: ContainerInstances;
   #transfers: Promise<ImageTransfers> | null = null;
 
-  constructor(components: ImageTransfersComponents, instances: ContainerInstances) {
+  constructor(components: ContainerCreatorComponents, instances: ContainerInstances) {
     this.#components = components;
     this.#instances = instances;
   }
@@ -36,12 +44,12 @@ export class ContainerCreator {
     const { engine, images } = this.#components;
     const image = await this.#prepareImage(name, config, signal);
     for (;;) {
-      const outcome = await this.#createOrPull(name, image, config, signal);
+      const outcome = await this.#createOrPull(id, name, image, config, signal);
       if (outcome.kind === 'created') {
         void images.noteUse(image); // the start does not wait for it
         const created = await engine.inspectContainer(outcome.containerId);
         if (created === null) continue;
-        await this.#removeIfDifferent(config, created);
+        await this.#removeIfDifferent(outcome.config, created);
         return this.#instances.add(id, outcome.containerId, config);
       }
       const present = await engine.inspectContainer(name);
@@ -51,7 +59,7 @@ export class ContainerCreator {
       if (adopted.phase === 'running') return adopted;
       // The node may have lost power between creating this container and inspecting it.
       const isSame = fingerprint === config.fingerprint;
-      if (isSame && (await this.#compare(config, present)).length === 0) return adopted;
+      if (isSame && (await this.#compare(outcome.config, present)).length === 0) return adopted;
       this.#instances.delete(id);
       await engine.removeContainer(present.Id);
     }
@@ -99,15 +107,20 @@ export class ContainerCreator {
   }
 
   async #createOrPull(
+    id: string,
     name: string,
     image: string,
     config: ContainerConfig,
     signal: AbortSignal,
-  ): Promise<Exclude<CreateOutcome, { kind: 'no_image' }>> {
+  ): Promise<Exclude<Creation, { kind: 'no_image' }>> {
     const { archive, pullPolicy } = config.image;
-    const create = async (Image: string) => {
+    const create = async (Image: string): Promise<Creation> => {
       await (await this.#transfers)?.untilNamesAreRight(signal);
-      return await this.#components.engine.createContainer(name, { ...config.body, Image });
+      const complete = await this.#withVolumes(config, Image, { id, container: name });
+      if (complete === null) return { kind: 'no_image', message: 'no such image', config };
+      await (await this.#transfers)?.untilNamesAreRight(signal); // filling a volume takes time
+      const body = { ...complete.body, Image };
+      return { ...(await this.#components.engine.createContainer(name, body)), config: complete };
     };
     const first = await create(image);
     if (first.kind !== 'no_image') return first;
@@ -123,6 +136,21 @@ export class ContainerCreator {
     if (second.kind === 'no_image')
       throw new CodedError('image_not_found', `${image} (${second.message})`);
     return second;
+  }
+
+  /** Null: the engine does not have the image. */
+  async #withVolumes(
+    config: ContainerConfig,
+    name: string,
+    request: { readonly id: string; readonly container: string },
+  ): Promise<ContainerConfig | null> {
+    const { declared, placeImageVolumes } = config.volumes;
+    if (declared.length === 0 && !placeImageVolumes) return config;
+    const image = await this.#components.engine.images.inspect(name);
+    if (image === null) return null;
+    if (declared.length === 0 && !image.Config?.Volumes) return config;
+    const { prepareVolumes } = await import('./container-volumes.ts');
+    return await prepareVolumes(this.#components, config, image, request);
   }
 
   async #pull({ image }: ContainerConfig, signal: AbortSignal): Promise<void> {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { containerFixture } from '../../../test/conformance/container-fixture.ts';
+import { volumeConformance } from '../../../test/conformance/container-volumes.ts';
 import { runtimeConformance } from '../../../test/conformance/runtime.ts';
 import { type DockerRig, startDockerRig } from '../../../test/rig/docker.ts';
 import { Network } from '../../../test/rig/network.ts';
@@ -21,6 +22,7 @@ beforeAll(async () => {
 afterAll(() => rig?.stop());
 
 runtimeConformance('container', () => containerFixture(rig, IMAGE));
+volumeConformance('Docker', () => rig);
 
 test('a container whose user is not root can write to a new volume', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'tendril-volumes-'));

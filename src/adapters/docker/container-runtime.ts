@@ -7,13 +7,15 @@
  * The engine's init process is not used: it would hide from the engine that a command does not
  * exist.
  *
- *  D1. A start makes only the calls that the engine needs: create, inspect (D8) and start. An
- *      image is looked for only if the engine reports that it is missing, or if its spec says so.
+ *  D1. A start makes only the calls that the engine needs: create, inspect (D8) and start, and
+ *      for a service a look at the volumes of its image. An image is pulled only if the engine
+ *      reports that it is missing, or if its spec says so.
  *  D2. Operations on one instance run in order. Operations on different instances do not wait for
  *      each other.
  *
  * D3 and D4, on exits, are in container-instances.ts. D5 to D7, on images, are in image-cleaner.ts,
- * image-transfers.ts and container-creator.ts. D8 is in container-inspection.ts.
+ * image-transfers.ts and container-creator.ts. D8 is in container-inspection.ts. D9 and D10, on
+ * volumes, are in image-volumes.ts and volume-filler.ts.
  */
 
 import { isIPv4 } from 'node:net';
@@ -41,6 +43,7 @@ import {
   containerConfig,
   containerName,
   endpointsOf,
+  IMAGE_VOLUMES_LABEL,
   INSTANCE_LABEL,
   NODE_LABEL,
   noteOf,
@@ -60,6 +63,7 @@ import { EngineApi, type EngineInfo } from './engine-api.ts';
 import { EngineExecs } from './engine-execs.ts';
 import { engineSocketPath } from './engine-socket.ts';
 import { EngineWatch } from './engine-watch.ts';
+import { ImageVolumes } from './image-volumes.ts';
 import { InstanceQueue } from './instance-queue.ts';
 import type { PulledImages } from './pulled-images.ts';
 import { fileIn } from './tar.ts';
@@ -95,6 +99,7 @@ export class ContainerRuntime implements Runtime {
   readonly #instances: ContainerInstances;
   readonly #queue = new InstanceQueue();
   readonly #creator: ContainerCreator;
+  readonly #imageVolumes: ImageVolumes;
   #info: Promise<EngineInfo> | null = null;
   #listener: RuntimeListener = { exited: () => undefined };
   #closed = false;
@@ -119,7 +124,13 @@ export class ContainerRuntime implements Runtime {
       },
       init.node,
     );
-    this.#creator = new ContainerCreator({ ...components, engine: this.#engine }, this.#instances);
+    this.#imageVolumes = new ImageVolumes({
+      clock: components.clock,
+      hasContainer: async (id) =>
+        (await this.#engine.inspectContainer(containerName(init.node, id))) !== null,
+    });
+    const own = { engine: this.#engine, imageVolumes: this.#imageVolumes };
+    this.#creator = new ContainerCreator({ ...components, ...own }, this.#instances);
     this.#watch = new EngineWatch(
       { clock: components.clock, engine: this.#engine },
       {
@@ -165,6 +176,7 @@ export class ContainerRuntime implements Runtime {
     const found = await Promise.all(
       listed.map(async ({ Id, State, Labels }): Promise<FoundInstance | null> => {
         const id = Labels?.[INSTANCE_LABEL] ?? '';
+        this.#imageVolumes.adopt(id, Labels?.[IMAGE_VOLUMES_LABEL]);
         const known = this.#instances.get(id);
         const isKnownToRun = known?.containerId === Id && known.phase === 'running';
         if (runs(State) && isKnownToRun)
@@ -274,6 +286,7 @@ export class ContainerRuntime implements Runtime {
       try {
         await this.#reachEngine();
         await this.#engine.removeContainer(containerName(this.#node, id));
+        await this.#imageVolumes.release(id);
         if (instance) this.#files.forget(instance.containerId);
         this.#instances.delete(id);
         this.#queue.notifyChanged(id);

@@ -87,7 +87,11 @@ export const execSchema = z.looseObject({
 export type InspectedExec = z.output<typeof execSchema>;
 
 /** GET /images/{name}/json */
-export const imageSchema = z.looseObject({ Id: text, Architecture: z._default(text, '') });
+export const imageSchema = z.looseObject({
+  Id: text,
+  Architecture: z._default(text, ''),
+  Config: z.nullish(z.looseObject({ Volumes: z.nullish(z.record(text, z.unknown())) })),
+});
 export type InspectedImage = z.output<typeof imageSchema>;
 
 /** GET /images/json */

@@ -1,0 +1,86 @@
+/**
+ * Keeps the data in the `VOLUME`s of an image, which the engine would delete with the container
+ * (ADR 0056). Each instance has a folder `INSTANCE` in the volume `image-volumes` of its service,
+ * with a subfolder for each path.
+ *
+ *  D9. A new instance takes over the folder that was released last. It never takes the folder of an
+ *      instance that still has a container.
+ */
+import { createHash } from 'node:crypto';
+import { chmod, mkdir, readdir, rename, stat, utimes } from 'node:fs/promises';
+import { join } from 'node:path';
+import { KeyedQueue } from '../../async/keyed-queue.ts';
+import { partsOf } from '../../core/model/paths.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { PlacedVolume } from '../../ports/volume-folders.ts';
+
+export interface ImageVolumesComponents {
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly hasContainer: (instance: string) => Promise<boolean>;
+}
+
+export class ImageVolumes {
+  readonly #components: ImageVolumesComponents;
+  /** The folder of each instance. An instance keeps it while its container is created again. */
+  readonly #claims = new Map<string, string>();
+  readonly #queue = new KeyedQueue();
+
+  constructor(components: ImageVolumesComponents) {
+    this.#components = components;
+  }
+
+  /** Returns the folder of the instance in `directory`, and a subfolder for each path. */
+  claim(
+    id: string,
+    directory: string,
+    paths: readonly string[],
+  ): Promise<{ readonly folder: string; readonly volumes: readonly PlacedVolume[] }> {
+    return this.#queue.run(directory, async () => {
+      const folder = join(directory, id);
+      const holders = await readdir(directory);
+      const released = holders.includes(id) ? null : await this.#findReleased(directory, holders);
+      if (released !== null) await rename(released, folder);
+      this.#claims.set(id, folder);
+      const volumes = paths.map((path) => ({ path, source: join(folder, folderNameOf(path)) }));
+      for (const { source } of volumes)
+        if (await mkdir(source, { recursive: true })) await chmod(source, 0o777); // as any volume
+      return { folder, volumes };
+    });
+  }
+
+  /** For a container that was created before this program started. */
+  adopt(id: string, folder: string | undefined): void {
+    if (folder) this.#claims.set(id, folder);
+  }
+
+  /** The data stays. The folder's modification time records the order of releases. */
+  async release(id: string): Promise<void> {
+    const folder = this.#claims.get(id);
+    if (folder === undefined) return;
+    const now = new Date(this.#components.clock.nowMs());
+    await utimes(folder, now, now).catch(() => undefined); // a failing disk must not block a stop
+    this.#claims.delete(id);
+  }
+
+  async #findReleased(directory: string, holders: readonly string[]): Promise<string | null> {
+    let last: { readonly folder: string; readonly releasedAtMs: number } | null = null;
+    for (const holder of holders) {
+      if (holder === 'lost+found' || this.#claims.has(holder)) continue;
+      const folder = join(directory, holder);
+      const found = await stat(folder);
+      if (!found.isDirectory() || (await this.#components.hasContainer(holder))) continue;
+      if (last === null || found.mtimeMs > last.releasedAtMs)
+        last = { folder, releasedAtMs: found.mtimeMs };
+    }
+    return last?.folder ?? null;
+  }
+}
+
+/** Such as `var-lib-mysql-1f2e3d4c`. The hash tells `/a/b` from `/a-b`. */
+function folderNameOf(path: string): string {
+  const readable = partsOf(path)
+    .join('-')
+    .replace(/[^\w-]/g, '_')
+    .slice(0, 64);
+  return `${readable}-${createHash('sha256').update(path).digest('hex').slice(0, 8)}`;
+}

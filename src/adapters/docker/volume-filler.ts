@@ -1,0 +1,115 @@
+/**
+ * Gives an empty volume the files and the owner that the image has at its path. Engines do this
+ * only for their own volumes. So the engine fills one of those, which is backed by a temporary
+ * folder, for a container that never runs. That folder then replaces the empty volume.
+ *
+ *  D10. No instance starts with a partly filled volume, and a volume with data is never filled.
+ */
+import { chmod, mkdir, open, opendir, readdir, rename, rm, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { CodedError } from '../../core/model/errors.ts';
+import type { PlacedVolume } from '../../ports/volume-folders.ts';
+import type { EngineApi } from './engine-api.ts';
+import { found, succeeded } from './engine-http.ts';
+
+export interface FillRequest {
+  /** The id of the image. */
+  readonly image: string;
+  /** The name of the instance's container. */
+  readonly container: string;
+  readonly onWarning?: ((warning: string) => void) | undefined;
+}
+
+export async function fillVolume(
+  engine: EngineApi,
+  { path, source }: PlacedVolume,
+  { container, image, onWarning }: FillRequest,
+): Promise<void> {
+  if (!(await isEmpty(source))) return;
+  const [helper, copy] = [`${container}-fill`, `${source}.filling`];
+  // A crash may have left these behind.
+  await removeHelper(engine, helper);
+  await rm(copy, { recursive: true, force: true });
+  await mkdir(copy);
+  try {
+    await copyFromImage(engine, helper, image, { path, source: copy });
+  } finally {
+    await removeHelper(engine, helper);
+  }
+  const [{ uid }, current] = await Promise.all([stat(copy), stat(source)]);
+  const isOwnerNew = uid !== 0 && uid !== current.uid;
+  if (isOwnerNew || !(await isEmpty(copy))) {
+    await removeDevices(copy).catch(ignore('EACCES'));
+    // A folder of root stays writable for all users, like any new volume (R15).
+    if (uid === 0) await chmod(copy, 0o777).catch(ignore('EPERM'));
+    const isReplaced = await replace(source, copy);
+    if (!isReplaced)
+      onWarning?.(`${path} lacks the image's files: its volume is not a plain folder`);
+  }
+  await rm(copy, { recursive: true, force: true });
+}
+
+async function copyFromImage(
+  engine: EngineApi,
+  name: string,
+  Image: string,
+  { path, source }: PlacedVolume,
+): Promise<void> {
+  const body = { Name: name, DriverOpts: { type: 'none', o: 'bind', device: source } };
+  succeeded(await engine.calls.call({ method: 'POST', path: '/volumes/create', body }));
+  const Mounts = [{ Type: 'volume', Source: name, Target: path }];
+  const outcome = await engine.createContainer(name, {
+    ...{ Image, User: '0', Entrypoint: ['/dev/null'] },
+    HostConfig: { Mounts, NetworkMode: 'none' },
+  });
+  if (outcome.kind !== 'created')
+    throw new CodedError('runtime_failed', `the engine did not create the container ${name}`);
+  // Podman copies at the start, which then fails because /dev/null is not a program.
+  if ((await engine.version()).isPodman) await engine.startContainer(name);
+}
+
+/** Removes the container and the engine's volume. The files in the folder stay. */
+async function removeHelper(engine: EngineApi, name: string): Promise<void> {
+  await engine.removeContainer(name);
+  found(await engine.calls.call({ method: 'DELETE', path: `/volumes/${name}` }));
+}
+
+/** A process on the node could open a device file that an image has put into a volume. */
+async function removeDevices(folder: string): Promise<void> {
+  for (const entry of await readdir(folder, { withFileTypes: true })) {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) await removeDevices(path);
+    else if (entry.isBlockDevice() || entry.isCharacterDevice()) await rm(path);
+  }
+}
+
+/** Atomic, and fails if `volume` has files. Returns false if it is a mount point or a link. */
+async function replace(volume: string, copy: string): Promise<boolean> {
+  try {
+    await rename(copy, volume);
+  } catch (error) {
+    ignore('EBUSY', 'ENOTDIR')(error);
+    return false;
+  }
+  const parent = await open(dirname(volume), 'r');
+  await parent.sync().finally(() => parent.close());
+  return true;
+}
+
+/** A folder that a program has closed to this user counts as filled. */
+async function isEmpty(folder: string): Promise<boolean> {
+  try {
+    for await (const _ of await opendir(folder)) return false;
+    return true;
+  } catch (error) {
+    ignore('EACCES')(error);
+    return false;
+  }
+}
+
+/** Returns a handler that rethrows all errors except those with these codes. */
+function ignore(...codes: readonly string[]): (error: unknown) => void {
+  return (error) => {
+    if (!codes.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+  };
+}

@@ -1,0 +1,100 @@
+/** What docs/volumes.md promises of volumes and the images of containers, for any engine. */
+import { execFileSync } from 'node:child_process';
+import { mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { serviceSpecSchema } from '../../src/core/model/service.ts';
+import type { StartRequest } from '../../src/ports/runtime.ts';
+import { type EngineRig, writeBusyboxTar } from '../rig/docker.ts';
+import { containerFixture } from './container-fixture.ts';
+import { RuntimeNode } from './runtime-node.ts';
+
+const IMAGE = 'localhost/tendril-volumes:1';
+
+/** `/state` is a `VOLUME`. `/app` belongs to user 999, and has a file, links and a device. */
+async function importImage(rig: EngineRig): Promise<void> {
+  const scratch = await mkdtemp(join(tmpdir(), 'tendril-image-'));
+  const tar = join(scratch, 'image.tar');
+  await writeBusyboxTar(scratch, tar);
+  const script = `mkdir -m 700 app; mkdir state; echo hello >app/page; echo seed >state/log
+    ln app/page app/same; ln -s page app/link; mknod app/disk b 8 0; chown -hR 999:999 app
+    tar --numeric-owner -rf ${tar} ./app ./state`;
+  execFileSync('sh', ['-ec', script], { cwd: scratch });
+  await rig.docker('import', '--change', 'VOLUME /state', tar, IMAGE);
+  await rm(scratch, { recursive: true });
+}
+
+export function volumeConformance(engine: string, rigOf: () => EngineRig): void {
+  let directory: string;
+  let node: RuntimeNode;
+
+  /** Starts an instance, and returns the output of a script in it. */
+  async function run(id: string, script: string, fields: object = {}): Promise<string> {
+    const spec = serviceSpecSchema.parse({
+      ...{ runtime: 'container', image: IMAGE, command: ['sleep', '1000000'], ...fields },
+    });
+    const request: StartRequest = {
+      ...{ assignment: { id, service: 'db', spec }, hostPorts: {}, address: '127.0.0.1' },
+      volumes: spec.volumes.map(({ name, path }) => ({ path, source: join(directory, name) })),
+      placeImageVolumes: async () => join(directory, 'image-volumes'),
+    };
+    node.started.add(id);
+    await node.runtime.start(request);
+    return (await node.execute(request, script)).lines.join(' ');
+  }
+
+  describe(`volumes with ${engine}`, () => {
+    beforeAll(() => importImage(rigOf()));
+    afterAll(() => rigOf().docker('rmi', IMAGE));
+
+    beforeEach(async () => {
+      directory = await mkdtemp(join(tmpdir(), 'tendril-volumes-'));
+      for (const name of ['data', 'image-volumes']) await mkdir(join(directory, name));
+      const fixture = containerFixture(rigOf(), IMAGE);
+      node = new RuntimeNode(fixture, directory, `uid-${performance.now()}`);
+      await node.open();
+    });
+
+    afterEach(async () => {
+      await node.dispose();
+      await rm(directory, { recursive: true });
+    });
+
+    const volumes = [{ name: 'data', path: '/app' }];
+
+    it('fills an empty volume with the files and the owner from the image, once (D10)', async () => {
+      const script = 'cat /app/link /app/same; echo changed >/app/page';
+      expect(await run('db-1', script, { user: '999', volumes })).toBe('hello hello');
+      expect(await stat(join(directory, 'data'))).toMatchObject({ uid: 999, mode: 0o40700 });
+      expect(await readdir(join(directory, 'data'))).toEqual(['link', 'page', 'same']);
+      await node.runtime.remove('db-1');
+      expect(await run('db-2', 'cat /app/page', { volumes })).toBe('changed');
+    });
+
+    it('completes a copy that a crash has interrupted (D10)', async () => {
+      await mkdir(join(directory, 'data.filling'));
+      await writeFile(join(directory, 'data.filling/page'), 'he');
+      expect(await run('db-1', 'cat /app/page', { volumes })).toBe('hello');
+    });
+
+    it('mounts a volume read-only, also where the image has no folder', async () => {
+      const readOnly = [{ name: 'data', path: '/new', readOnly: true }];
+      expect(await run('db-1', 'touch /new/a 2>&1', { volumes: readOnly })).toContain('Read-only');
+    });
+
+    it('passes the VOLUME of an image from an instance to its successor (D9)', async () => {
+      const append = (id: string, fields = {}) =>
+        run(id, `echo ${id} >>/state/log; cat /state/log`, fields);
+      expect(await append('db-1')).toBe('seed db-1');
+      expect(await append('db-2')).toBe('seed db-2');
+      await node.restart();
+      await node.runtime.list();
+      // The service is scaled down, and its remaining instance is then updated.
+      await node.runtime.remove('db-2');
+      await node.runtime.remove('db-1');
+      expect(await append('db-3', { tmpfs: [{ path: '/state' }] })).not.toContain('db-1');
+      expect(await append('db-4')).toBe('seed db-1 db-4');
+    });
+  });
+}
