@@ -26,6 +26,11 @@ beforeEach(async () => {
       read: (blob, from) => cache.read(blob, from),
       filesOf: (blob) => cache.filesOf(blob),
       readOwn: (blob, from) => cache.read(blob, from),
+      childReads: {
+        allowObject: (_, { key }) => key === 'models/a',
+        allowPackage: () => undefined,
+        mayRead: async () => false,
+      },
       parentObject: async () => null,
       obtain: (blob) => cache.obtain(blob),
       obtainFrom: (_, blob) => cache.obtain(blob),
@@ -81,6 +86,7 @@ test('objects are set together, listed by pattern, and deleted', async () => {
     return call(rig, '/v1/children/objects/models%2Fa', { token: null });
   };
   expect((await asChild('cluster')).json).toMatchObject({ version: 1 });
+  expect((await call(rig, '/v1/children/objects/c', { token: null })).status).toBe(404);
   expect((await asChild('node')).json.error.code).toBe('certificate_refused');
   await call(rig, '/v1/objects?pattern=models/*', { method: 'DELETE' });
   expect((await call(rig, '/v1/objects')).json.items).toMatchObject([{ key: 'c' }]);

@@ -121,10 +121,19 @@ export interface BlobService {
   parentObject(key: string): Promise<ObjectView | null>;
   /** Resolves when the blob is here. For a folder, all of its files have to be. */
   obtain(blob: BlobReference): Promise<void>;
-  /** The same, and the child has it. */
+  /** The same, but the child must have the contents or be allowed to read them. */
   obtainFrom(child: string, blob: BlobReference): Promise<void>;
   /** What an instance or a task of this child may do. Throws `not_found`. */
   objectUsesOf(child: string, id: string): ProgramObjects;
+  readonly childReads: ChildReadRules;
+}
+
+/** What a child may read (src/server/child-reads.ts). */
+export interface ChildReadRules {
+  /** Whether the child may read the object. If so, it may also download its contents. */
+  allowObject(child: string, object: ObjectView): boolean;
+  allowPackage(child: string, sha256: string): void;
+  mayRead(child: string, sha256: string): Promise<boolean>;
 }
 
 /** Upgrades (src/server/upgrade-service.ts). All methods fail with a CodedError. */

@@ -4,13 +4,14 @@
  *
  *  Z4. An acknowledged artifact is on the disks of a majority of the voters.
  */
+import { createHash } from 'node:crypto';
 import { download } from '../adapters/tls/download.ts';
 import type { BlobService } from '../api/context.ts';
 import { Condition } from '../async/condition.ts';
 import { SerialQueue } from '../async/serial-queue.ts';
 import { keyAtParent, type ProgramObjects } from '../core/access/program-objects.ts';
 import { limits } from '../core/base/limits.ts';
-import { type BlobReference, diskBytesOfFolder, type FolderFile } from '../core/model/artifact.ts';
+import { type BlobReference, blobOf, diskBytesOfFolder, type FolderFile } from '../core/model/artifact.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { type ChildPeer, isMember } from '../core/model/membership.ts';
@@ -27,6 +28,7 @@ import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
 import { ArtifactFiles, childBlobPath } from './artifact-files.ts';
 import { readChildBlob } from './child-blob.ts';
+import { ChildReads } from './child-reads.ts';
 import { COPIES_TIMEOUT_MS, copyBlobs } from './copy-blobs.ts';
 import { type ChildDialer, dialChild } from './dial-child.ts';
 import { OutputFetcher } from './output-fetcher.ts';
@@ -49,14 +51,22 @@ export interface ArtifactServiceComponents extends ChildDialer {
   readonly parent: Pick<ParentConnection, 'download' | 'request' | 'url'>;
 }
 
+interface BlobOffer {
+  readonly child: string;
+  readonly sha256: string;
+  /** Whether the child has sent all bytes, and they have this hash. */
+  isProven: boolean;
+}
+
 export class ArtifactService implements Subsystem, BlobService {
+  readonly childReads: ChildReads;
   readonly #components: ArtifactServiceComponents;
   /** The id of this replica. */
   readonly #id: string;
   readonly #files: ArtifactFiles;
   readonly #outputs: OutputFetcher;
   /** Blobs that children have for objects which their instances set. */
-  readonly #offers = new Set<{ readonly child: string; readonly sha256: string }>();
+  readonly #offers = new Set<BlobOffer>();
   readonly #dial = (child: string) => dialChild(this.#components, child);
   /** What the node in this process uses. */
   #usedHere: () => Iterable<BlobReference> = () => [];
@@ -81,6 +91,11 @@ export class ArtifactService implements Subsystem, BlobService {
       { clock, used, sources: (blob) => this.#sourcesOf(blob) },
       directory,
     );
+    const filesOf = async (folder: BlobReference) => {
+      await this.obtain(blobOf(folder)); // only the list
+      return this.filesOf(folder);
+    };
+    this.childReads = new ChildReads({ core, filesOf, parentObjects: this.#parentObjects });
   }
 
   start(): void {
@@ -149,13 +164,32 @@ export class ArtifactService implements Subsystem, BlobService {
   }
 
   async obtainFrom(child: string, blob: BlobReference): Promise<void> {
-    const offer = { child, sha256: blob.sha256 };
+    const offer: BlobOffer = { child, sha256: blob.sha256, isProven: false };
     this.#offers.add(offer);
     try {
       await this.obtain(blob);
     } finally {
       this.#offers.delete(offer);
     }
+    // The blob may have come from elsewhere. By naming any hash, the child could then read it as
+    // its own object (CA1). The node of a replica has all blobs anyway.
+    const isReplica = this.#components.group.membership.some(({ name }) => name === child);
+    if (offer.isProven || isReplica || (await this.childReads.mayRead(child, blob.sha256))) return;
+    let bytes = 0;
+    for await (const chunk of await this.#readOffer(offer, blob, 0)) {
+      bytes += chunk.length;
+      if (bytes > blob.bytes) break;
+    }
+    if (!offer.isProven) throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
+  }
+
+  async #readOffer(
+    offer: BlobOffer,
+    blob: BlobReference,
+    from: number,
+  ): Promise<AsyncIterable<Uint8Array>> {
+    const components = { clock: this.#components.clock, dial: this.#dial };
+    return proving(offer, await readChildBlob(components, offer.child, blob, from));
   }
 
   objectUsesOf(child: string, id: string): ProgramObjects {
@@ -202,7 +236,7 @@ export class ArtifactService implements Subsystem, BlobService {
 
   /** The other replicas, and then the parent: so a site gets one copy. */
   #sourcesOf(wanted: BlobReference): readonly BlobSource[] {
-    const { clock, group, identity, parent } = this.#components;
+    const { group, identity, parent } = this.#components;
     const trust = identity.replica;
     const replicas = group.membership.filter(({ id }) => id !== this.#id);
     const others: BlobSource[] = replicas.map((replica) => ({
@@ -212,8 +246,8 @@ export class ArtifactService implements Subsystem, BlobService {
       },
     }));
     const offers = [...this.#offers].filter(({ sha256 }) => sha256 === wanted.sha256);
-    const children: BlobSource[] = offers.map(({ child }) => ({
-      read: (blob, from) => readChildBlob({ clock, dial: this.#dial }, child, blob, from),
+    const children: BlobSource[] = offers.map((offer) => ({
+      read: (blob, from) => this.#readOffer(offer, blob, from),
     }));
     const sources = [...this.#outputs.sourcesOf(wanted), ...children, ...others];
     if (parent.url !== null)
@@ -251,4 +285,17 @@ export class ArtifactService implements Subsystem, BlobService {
     logger.warn({ problem: String(problem) }, 'artifacts are missing here; trying again');
     this.#checkAfter(RETRY_MS);
   }
+}
+
+/** Passes the chunks on, and notes in the offer whether they were the whole blob. */
+async function* proving(
+  offer: BlobOffer,
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  const hash = createHash('sha256');
+  for await (const chunk of chunks) {
+    hash.update(chunk);
+    yield chunk;
+  }
+  offer.isProven ||= hash.digest('hex') === offer.sha256;
 }

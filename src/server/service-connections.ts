@@ -5,11 +5,12 @@ import { sleep } from '../async/sleep.ts';
 import { limits } from '../core/base/limits.ts';
 import { namespaceOf, namespaceOfId } from '../core/base/namespaces.ts';
 import { NEW_TARGET, orderTargets, type TargetRecord } from '../core/connections/target-order.ts';
-import type {
-  ConnectionView,
-  ServiceTarget,
-  TargetChoice,
-  TargetPort,
+import {
+  ABOVE,
+  type ConnectionView,
+  type ServiceTarget,
+  type TargetChoice,
+  type TargetPort,
 } from '../core/model/connections.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { isRefusal, listTargets } from './list-targets.ts';
@@ -240,8 +241,11 @@ export class ServiceConnections {
     try {
       this.#keep(await listTargets(await tunnel.get(), this.#instance, this.#service));
     } catch (error) {
-      if (isRefusal(error) && (this.#isShared || error.code === 'no_local_instance'))
-        this.#keep([]);
+      if (isRefusal(error)) {
+        // An owner above may have ended the sharing with sites (U8).
+        const isEnded = this.#isShared || error.code === 'no_local_instance';
+        this.#keep(isEnded ? [] : this.#targets.filter(({ id }) => !id.startsWith(ABOVE)));
+      }
       throw error;
     }
     this.#listedMs = clock.elapsedMs();

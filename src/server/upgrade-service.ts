@@ -30,7 +30,7 @@ export interface UpgradeServiceComponents extends ChildDialer {
   readonly clock: Clock;
   readonly core: Pick<Orchestrator, 'state' | 'viaOf'>;
   readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'restartExpected' | 'submit'>;
-  readonly artifacts: Pick<ArtifactService, 'read'>;
+  readonly artifacts: Pick<ArtifactService, 'childReads' | 'read'>;
 }
 
 type UpgradeServiceInit = Pick<NodeSettings, 'openUpgrader' | 'profile' | 'software'>;
@@ -92,6 +92,7 @@ export class UpgradeService implements UpgradeRouter {
     }
     if (core.state.children.get(node)?.record.kind !== 'node')
       throw new CodedError('not_found', `node ${node}`);
+    this.#components.artifacts.childReads.allowPackage(node, order.package.sha256);
     return this.#deliverToChild(node, order);
   }
 

@@ -182,12 +182,16 @@ test('a program reads and writes only the objects that its spec names', async ()
   expect(items).toMatchObject([{ key: 'state/uses-n2' }, { key: 'state/uses-n3' }]);
 });
 
-test('a cluster reads objects of its root, and the last copy when it is cut off', async () => {
+test('a cluster reads shared objects of its root, and the last copy when it is cut off', async () => {
   const get = (name: string) =>
     site.cli(...['--context', 'garching', 'object', 'get', 'conf/a', join(site.directory, name)]);
-  expect((await get('first')).stdout).toMatch(/^conf\/a has version 3 \(\d+s ago\)\n$/);
+  expect((await get('unshared')).stderr).toContain('Not found');
+  await tendril('object', 'share', 'conf/a', 'sites');
+  const { version } = await site.api('garching').objects.get('conf/a');
+  const report = new RegExp(`^conf/a has version ${version} \\(\\d+s ago\\)\n$`);
+  expect((await get('first')).stdout).toMatch(report);
   await Promise.all(group.names.map((name) => site.node(name).kill()));
-  expect((await get('second')).stdout).toMatch(/^conf\/a has version 3 \(\d+s ago\)\n$/);
+  expect((await get('second')).stdout).toMatch(report);
   const [first, second] = ['first', 'second'].map((name) => readFile(join(site.directory, name)));
   expect(await second).toEqual(await first);
   await Promise.all(group.names.map((name) => site.node(name).start()));

@@ -7,6 +7,7 @@ import { Readable } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { must } from '../../core/base/assert.ts';
 import type { BlobReference } from '../../core/model/artifact.ts';
+import { CodedError } from '../../core/model/errors.ts';
 import { type Api, type BlobService, callSignal, type RouteContext } from '../context.ts';
 import { invalid, refusalError } from '../errors.ts';
 import { authenticatedPeer } from '../membership.ts';
@@ -89,7 +90,7 @@ function childRoute(api: Api, context: RouteContext, blobs: BlobService): void {
       onRequest: async (request) => blobs.checkChild(authenticatedPeer(request, admission)),
       schema: {
         operationId: 'getBlobAsChild',
-        summary: 'Returns a file of an artifact to a node or a cluster',
+        summary: 'Returns a file of an artifact to a node or a cluster whose work needs it',
         tags,
         params: blobParamsSchema,
         querystring: blobQuerySchema,
@@ -100,6 +101,10 @@ function childRoute(api: Api, context: RouteContext, blobs: BlobService): void {
     async (request, reply) => {
       const { signal } = callSignal(reply, context.clock);
       const { blob, from } = wanted(request);
+      const { name } = authenticatedPeer(request, admission);
+      // The same error as for a missing blob, so that a child cannot probe for files.
+      if (!(await blobs.childReads.mayRead(name, blob.sha256)))
+        throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
       await send(reply, await blobs.read(blob, from), signal);
     },
   );

@@ -1,7 +1,12 @@
 /** Forwards requests and streams to the API of a cluster. */
 
 import type { Readable } from 'node:stream';
+import type { FastifyRequest } from 'fastify';
+import { isAllowed } from '../../core/access/principal.ts';
+import { parseJson } from '../../core/base/parse-json.ts';
+import { tolerant } from '../../core/model/compatibility.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { upgradeOrderSchema } from '../../core/model/upgrade.ts';
 import {
   completeUpgrade,
   isUpgrade,
@@ -35,6 +40,9 @@ const FORWARDED_ANSWER_HEADERS = [
   'x-accel-buffering',
 ] as const;
 
+/** Of the cluster, or of one below it. */
+const UPGRADE_ROUTE = /(?:^|\/api\/)upgrades\/[^/]+$/;
+
 /** Needs a separate Fastify scope, because it forwards bodies without parsing them. */
 export function clusterApiRoutes(api: Api, context: RouteContext): void {
   api.removeAllContentTypeParsers();
@@ -60,6 +68,10 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           readonly '*': string;
         };
         if (rest.startsWith('..')) throw new CodedError('not_found', rest);
+        const isOrder = method === 'POST' && UPGRADE_ROUTE.test(rest);
+        const body = isOrder
+          ? await readUpgradeOrder(context, request, name)
+          : (request.body as Readable | undefined);
         const isDebug = isUpgrade(request.raw);
         const streaming = isDebug
           ? superviseWebSocket(context, reply)
@@ -74,7 +86,7 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
               ...pickHeaders(request.headers, FORWARDED_REQUEST_HEADERS),
               ...upgradeHeaders(request.raw),
             },
-            body: request.body as Readable | undefined,
+            body,
             signal,
           })
           .finally(settle);
@@ -91,6 +103,29 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
         );
       },
     });
+}
+
+/**
+ * Returns the body as text. The cluster will fetch the package from here, so it gets access to that
+ * blob (CA1), unless the user may only upgrade inside the cluster.
+ */
+async function readUpgradeOrder(
+  { blobs, limits }: RouteContext,
+  request: FastifyRequest,
+  cluster: string,
+): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of (request.body ?? []) as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes > limits.strangerBodyBytes) throw new CodedError('too_large', 'the upgrade order');
+    chunks.push(chunk);
+  }
+  const text = Buffer.concat(chunks).toString();
+  const order = tolerant(upgradeOrderSchema).safeParse(parseJson(text)).data;
+  if (order && isAllowed(request.principal, 'system.write'))
+    blobs?.childReads.allowPackage(cluster, order.package.sha256);
+  return text;
 }
 
 /** URL-encoded, with the query. */

@@ -34,8 +34,13 @@ class ObjectAccess {
     this.#blobs = blobs;
   }
 
-  readonly onRequest = async (request: FastifyRequest): Promise<void> =>
-    this.#blobs.checkChild(authenticatedPeer(request, this.#admission));
+  readonly onRequest = async (request: FastifyRequest): Promise<void> => {
+    const peer = authenticatedPeer(request, this.#admission);
+    this.#blobs.checkChild(peer);
+    // Programs in a cluster list and write the objects of that cluster, never those of its parent.
+    if (peer.kind !== 'node')
+      throw new CodedError('certificate_refused', 'only nodes act for their instances');
+  };
 
   nodeOf(request: FastifyRequest): string {
     return authenticatedPeer(request, this.#admission).name;
@@ -64,6 +69,7 @@ class ObjectAccess {
       backend.objects.get(key) ?? (objects.readsAbove ? await this.#blobs.parentObject(key) : null);
     const shown = found && objects.show(found);
     if (!shown) throw new CodedError('not_found', `object ${key}`);
+    this.#blobs.childReads.allowObject(this.nodeOf(request), found);
     return shown;
   }
 }

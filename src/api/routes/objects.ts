@@ -120,7 +120,7 @@ function childRoute(api: Api, context: RouteContext): void {
       },
       schema: {
         operationId: 'getObjectAsChild',
-        summary: 'Returns the same to a cluster',
+        summary: 'Returns the same to a cluster, if its work names the object or sites may read it',
         tags,
         params: objectParamsSchema,
         response: { 200: objectViewSchema },
@@ -130,7 +130,13 @@ function childRoute(api: Api, context: RouteContext): void {
         errors: ['not_found', 'certificate_refused', 'not_a_member'],
       },
     },
-    (request) => objectOf(context, request, request.params.key),
+    async (request) => {
+      const { key } = request.params;
+      const object = request.backend.objects.get(key) ?? (await blobs.parentObject(key));
+      const { name } = authenticatedPeer(request, admission);
+      if (object && blobs.childReads.allowObject(name, object)) return object;
+      throw new CodedError('not_found', `object ${key}`);
+    },
   );
 }
 

@@ -110,6 +110,11 @@ function allComponents(): RigOptions {
     upgrades: { send: fail, carryOut: fail, expectRestart: () => undefined },
     blobs: {
       ...{ checkChild: fail, readOwn: fail, obtain: fail, obtainFrom: fail, objectUsesOf: fail },
+      childReads: {
+        allowObject: () => false,
+        allowPackage: () => undefined,
+        mayRead: async () => false,
+      },
       receive: (...piece) => cache.receive(...piece),
       read: (blob, from) => cache.read(blob, from),
       filesOf: (folder) => cache.filesOf(folder),

@@ -119,18 +119,23 @@ function registerList(group: Command, shell: Shell): void {
 function registerShare(group: Command, shell: Shell): void {
   const share = group
     .command('share')
-    .description('Sets the other namespaces that may read an object, also after it changes.')
+    .description(
+      'Sets the other namespaces that may read an object, also after it changes. `sites` stands for all clusters below.',
+    )
     .argument('<key>', 'key of the object')
     .argument('[namespaces...]', 'all of them; none ends the sharing');
-  addExamples(share, 'tendril object share models/latest shop blog').action(
-    (written: string, sharedWith: string[], _flags: unknown, called: Command) =>
-      withClient(shell, called, async ({ objects, transport }) => {
-        const { bytes, key, sha256, version } = await objects.get(
-          fullKey(written, transport.namespace),
-        );
-        await objects.set([{ key, sha256, bytes, ifVersion: version, sharedWith }]);
-        shell.stdout.write(`${key} ${describeSharing(sharedWith)}\n`);
-      }),
+  addExamples(
+    share,
+    'tendril object share models/latest shop blog',
+    'tendril object share prices sites',
+  ).action((written: string, sharedWith: string[], _flags: unknown, called: Command) =>
+    withClient(shell, called, async ({ objects, transport }) => {
+      const { bytes, key, sha256, version } = await objects.get(
+        fullKey(written, transport.namespace),
+      );
+      await objects.set([{ key, sha256, bytes, ifVersion: version, sharedWith }]);
+      shell.stdout.write(`${key} ${describeSharing(sharedWith)}\n`);
+    }),
   );
 }
 

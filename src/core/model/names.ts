@@ -21,7 +21,7 @@ export const fullNameSchema = z
   .check(z.regex(FULL_NAME_PATTERN, `a name has ${NAME_HINT}`));
 z.globalRegistry.add(fullNameSchema, { description: `NAME or NAME.NAMESPACE: ${NAME_HINT}` });
 
-/** The other namespaces that may use a service, an artifact or an object. */
+/** The other namespaces that may use a service, an artifact or an object, or `SITES`. */
 export const sharedWithSchema = z.array(namespaceNameSchema).check(maxItems(limits.sharedWith));
 
 /** Of a resource in a namespace. */

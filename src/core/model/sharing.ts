@@ -11,3 +11,10 @@ export interface Shared {
 export function mayUse(user: string, owner: string, shared: Shared | undefined): boolean {
   return user === owner || shared?.sharedWith?.includes(user) === true;
 }
+
+/** In `sharedWith`, all clusters below the owner (ADR 0053). No namespace has this name. */
+export const SITES = 'sites';
+
+export function isSharedWithSites(shared: Shared | undefined): boolean {
+  return shared?.sharedWith?.includes(SITES) === true;
+}

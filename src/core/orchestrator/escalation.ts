@@ -20,8 +20,8 @@ import type { OrchestratorState } from './state.ts';
 type Rights = Pick<Grant, 'permissions' | 'namespaces'>;
 
 /**
- * What the sender needs to create or revoke such a token. A cluster can read all objects, and a
- * replica gets the whole state.
+ * What the sender needs to create or revoke such a token. A cluster can attract the work of any
+ * namespace with its objects, and a replica gets the whole state.
  */
 const PERMISSIONS_FOR_TOKEN: Readonly<Record<TokenRole, readonly Permission[]>> = {
   worker: ['nodes.write'],

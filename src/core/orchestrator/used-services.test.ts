@@ -71,3 +71,26 @@ test('other sites choose among all instances that a cluster runs for one of its 
     targetsFor(context, { child, service: 'db' }, found, []).map(({ id }) => id);
   expect([idsFor('rome'), idsFor('milan')]).toEqual([['db-1.1', 'db-1.2'], ['db-1']]);
 });
+
+test("U8: a cluster's own services reach only what is shared with sites, or runs there", () => {
+  const root = new TestOrchestrator();
+  for (const name of ['ulm', 'graz']) root.cluster(name, [`${name}-1`]);
+  const db = { replicas: 1, ports: [{ name: 'db' }], placement: { cluster: 'graz' } };
+  root.request(web(db, 'db'));
+  const endpoints = [{ name: 'db', address: '127.0.0.1', port: 5_432 }];
+  root.report('graz', [{ ...reportOf('db-1', 'RUNNING'), endpoints }]);
+  const found = (child: string, service = 'db') =>
+    findUsedService(root.core.viewContext(root.nowMs), { child, service }).instances?.length;
+  expect(found('graz')).toBe(1);
+  for (const service of ['db', 'unknown'])
+    expect(() => found('ulm', service)).toThrow(`service ${service} with sharedWith: [sites]`);
+  root.request(web({ ...db, sharedWith: ['sites'] }, 'db'));
+  expect(found('ulm')).toBe(1);
+});
+
+test('U8: no namespace has the name that stands for sites', () => {
+  const request = { type: 'applyResource', kind: 'Namespace', labels: {}, spec: {} } as const;
+  expect(new TestOrchestrator().request({ ...request, name: 'sites' })).toMatchObject({
+    ok: false,
+  });
+});

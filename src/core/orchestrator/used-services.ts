@@ -3,12 +3,14 @@
  * several copies there. A target is an instance or one of its copies.
  *
  *  U1. An instance gets a connection only with a service that its own service declares to use.
+ *  U8. A cluster's own services reach only what the owner shares with sites, or what runs there.
  */
 import { levelOf } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf, namespaceOfId } from '../base/namespaces.ts';
 import { ABOVE, type ConnectionScope, type ServiceTarget } from '../model/connections.ts';
 import { CodedError } from '../model/errors.ts';
+import { isSharedWithSites, SITES } from '../model/sharing.ts';
 import { isSilent } from './failure-detection.ts';
 import { isSharedWith } from './namespace-borders.ts';
 import { isForEachPlace } from './places.ts';
@@ -51,12 +53,16 @@ export function findUsedService(context: ViewContext, use: ServiceUse): UsedServ
   // Only `default` reaches across levels. Other namespaces of the same name are unrelated.
   const crossesLevels = user === DEFAULT_NAMESPACE && namespaceOf(service) === DEFAULT_NAMESPACE;
   const used = state.services.get(service);
+  // The same for a service that does not exist, so that a site learns nothing about other services.
+  const missing = () =>
+    new CodedError('not_found', `service ${service}${owner ? '' : ` with sharedWith: [${SITES}]`}`);
   if (used?.owner === 'user' && (owner ? isSharedWith(used, user) : crossesLevels)) {
+    if (isWithheld(use, used) && !state.instancesOf(used.key).some((one) => one.child === child))
+      throw missing();
     const instances = reachableInstances(context, { ...use, scope }, used);
     return { instances, isPerSite: staysInSite(used, scope) };
   }
-  if (state.upstream === null || !crossesLevels)
-    throw new CodedError('not_found', `service ${service}`);
+  if (state.upstream === null || !crossesLevels) throw missing();
   return findAbove(context, { ...use, scope }, undefined);
 }
 
@@ -75,13 +81,20 @@ function findAbove(
   return { instances, isPerSite: true };
 }
 
+/** Whether a cluster asks for a service of its own, and the owner has not shared this one (U8). */
+function isWithheld({ instance }: ServiceUse, { generation, specs }: ServiceRecord): boolean {
+  return instance === undefined && !isSharedWithSites(specs.get(generation));
+}
+
 function reachableInstances(
   context: ViewContext,
-  { child, scope }: ServiceUse,
+  use: ServiceUse,
   service: ServiceRecord,
 ): readonly InstanceRecord[] {
   const { state } = context;
-  if (!staysInSite(service, scope)) return readyInstances(context, service.key);
+  const { child, scope } = use;
+  if (!staysInSite(service, scope) && !isWithheld(use, service))
+    return readyInstances(context, service.key);
   // A cluster knows which of its copies are ready. Its report only says whether all of them are.
   const instances = isNode(state, child)
     ? readyInstances(context, service.key)

@@ -8,6 +8,7 @@ import type { Scope } from '../../access/principal.ts';
 import { scopeOfObject, scopeOfRun, scopeOfVolume } from '../../access/scopes.ts';
 import { limits } from '../../base/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf, shortKey, shortName } from '../../base/namespaces.ts';
+import { SITES } from '../../model/sharing.ts';
 import type { ResourceRecord, ServiceRecord } from '../../orchestrator/records.ts';
 import { refuseRequest } from '../../orchestrator/request-handler.ts';
 import type { OrchestratorState } from '../../orchestrator/state.ts';
@@ -28,6 +29,11 @@ const NAMED = 5;
 export const namespaceRules: ResourceRules<NamespaceSpec> = {
   apply(state, declaration, atMs, changes) {
     const { name, spec } = declaration;
+    if (name === SITES)
+      return refuseRequest(
+        'conflict',
+        `the name ${SITES} is reserved for sharedWith; choose another`,
+      );
     const present = findNamespace(state, name);
     const early = records.check(state, declaration, present);
     if (early) return early;
