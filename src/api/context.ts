@@ -149,6 +149,8 @@ export interface MintedToken {
   readonly id: string;
   /** sha256, hex. */
   readonly secretHash: string;
+  /** Of a user's token: see `TokenRecord`. */
+  readonly siteKey?: string | undefined;
   readonly text: string;
 }
 

@@ -77,7 +77,7 @@ function programWithFlags(shell: Shell): Command {
       'work in this namespace (TENDRIL_NAMESPACE; default: that of the context)',
     )
     .option('--server <url>', 'use this orchestrator: https://HOST:PORT (TENDRIL_SERVER)')
-    .option('--site <path>', '--server is this cluster, which may see your token (TENDRIL_SITE)')
+    .option('--site <path>', '--server is this cluster, and gets a site token (TENDRIL_SITE)')
     .option('--token <token>', 'token for the orchestrator (TENDRIL_TOKEN)')
     .option(
       '--ca <file>',

@@ -5,13 +5,14 @@
 import type { UserToken } from '../core/access/access-index.ts';
 import { type Identity, type Principal, principalOfRole } from '../core/access/principal.ts';
 import { limits } from '../core/base/limits.ts';
-import { ok, type Result } from '../core/base/result.ts';
+import { ok, type Result, refused } from '../core/base/result.ts';
+import type { TokenRecord } from '../core/model/membership.ts';
 import { isIdToken, type OidcUser } from '../core/model/oidc.ts';
 import type { ClientRequest, RequestRefusal } from '../core/model/requests.ts';
-import { parseToken } from '../core/model/token.ts';
+import { hasExpired, parseToken, type Token } from '../core/model/token.ts';
 import type { TokenUse, TokenView } from '../core/model/views.ts';
 import { accessIndexOf } from '../core/orchestrator/access-state.ts';
-import { checkToken } from '../core/orchestrator/admission.ts';
+import { checkToken, type TokenRefusal } from '../core/orchestrator/admission.ts';
 import { refuseEscalation } from '../core/orchestrator/escalation.ts';
 import { refuseHostAccess } from '../core/orchestrator/host-requests.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
@@ -23,6 +24,8 @@ export interface AuthenticatorComponents {
   readonly clock: Clock;
   /** Missing: this orchestrator accepts no ID tokens. */
   readonly oidcUserOf?: (token: string) => Result<OidcUser, RequestRefusal>;
+  /** Whether the token was signed for this cluster. Missing: no user from above is accepted. */
+  readonly verifySiteToken?: (token: Token, siteKey: string) => boolean;
   readonly driver: { readonly core: Pick<Orchestrator, 'isInformed' | 'state'> };
 }
 
@@ -37,7 +40,7 @@ export class Authenticator {
 
   /** `address`: of the client, if this counts as a use of the token. */
   authenticate(tokenText: string, address?: string): Result<Principal, RequestRefusal> {
-    const { clock, driver, oidcUserOf } = this.#components;
+    const { driver, oidcUserOf } = this.#components;
     if (oidcUserOf && isIdToken(tokenText)) {
       const user = oidcUserOf(tokenText);
       if (!user.ok) return user;
@@ -45,8 +48,8 @@ export class Authenticator {
     }
     const parsed = parseToken(tokenText);
     if (!parsed.ok) return refuseRequest(parsed.error, '');
-    const { id, secret } = parsed.value;
-    const checked = checkToken(this.#find(id), this.#state.hash(secret), clock.nowMs());
+    const { id } = parsed.value;
+    const checked = this.#check(parsed.value);
     if (!checked.ok)
       return checked.error === 'token_unknown' && !driver.core.isInformed
         ? refuseRequest('no_quorum', 'this replica has not heard of a leader since it was started')
@@ -77,6 +80,20 @@ export class Authenticator {
     return tokenViews(this.#state)
       .map((view) => ({ ...view, lastUses: this.#uses.get(view.id)?.slice() }))
       .sort((a, b) => lastUseMs(b) - lastUseMs(a));
+  }
+
+  /** Users from above need a site token. Their own token would also work at the parent (ST1). */
+  #check(token: Token): Result<UserToken | TokenRecord, TokenRefusal> {
+    const { clock, verifySiteToken } = this.#components;
+    const state = this.#state;
+    const ofUser = accessIndexOf(state).tokens.get(token.id);
+    if (ofUser === undefined || ofUser.owner.level === 0) {
+      const own = checkToken(state.tokens.get(token.id), state.hash(token.secret), clock.nowMs());
+      return own.ok ? ok(ofUser ?? own.value) : own;
+    }
+    if (ofUser.siteKey === undefined || !verifySiteToken?.(token, ofUser.siteKey))
+      return refused('token_unknown');
+    return hasExpired(ofUser, clock.nowMs()) ? refused('token_expired') : ok(ofUser);
   }
 
   #find(id: string) {

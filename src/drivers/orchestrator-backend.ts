@@ -55,7 +55,7 @@ import { deleteVolume, type VolumeDeletionComponents } from './volume-deletion.t
 
 export interface BackendComponents
   extends Omit<RequestCheckerComponents, 'children'>,
-    Pick<AuthenticatorComponents, 'oidcUserOf'>,
+    Pick<AuthenticatorComponents, 'oidcUserOf' | 'verifySiteToken'>,
     InstanceOutputsComponents,
     StatusViewComponents,
     VolumeDeletionComponents {

@@ -3,12 +3,16 @@ import { createHash, X509Certificate } from 'node:crypto';
 
 /** Whether `caPem` is the certificate with this fingerprint, and nothing else. */
 export function isPinnedCa(caPem: string, fingerprint: string): boolean {
+  return fingerprintOfCa(caPem) === fingerprint;
+}
+
+/** Null unless `caPem` is exactly one certificate. */
+export function fingerprintOfCa(caPem: string): string | null {
   // `X509Certificate` reads only the first certificate of a text, but TLS trusts all of them.
-  if (caPem.lastIndexOf('-----BEGIN') !== 0) return false;
+  if (caPem.lastIndexOf('-----BEGIN') !== 0) return null;
   try {
-    const { raw } = new X509Certificate(caPem);
-    return createHash('sha256').update(raw).digest('hex') === fingerprint;
+    return createHash('sha256').update(new X509Certificate(caPem).raw).digest('hex');
   } catch {
-    return false; // it is no certificate
+    return null; // it is no certificate
   }
 }

@@ -4,10 +4,12 @@ import { Readable } from 'node:stream';
 import { scheduleProblem } from '../adapters/cron/schedule-problem.ts';
 import type { DiskReserve } from '../adapters/file-store/disk-reserve.ts';
 import type { UplinkCounters } from '../adapters/mqtt/payload.ts';
+import { certificateFingerprint } from '../adapters/tls/fingerprint.ts';
 import type { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import type { ChildStreams } from '../drivers/child-streams.ts';
 import { OrchestratorBackend } from '../drivers/orchestrator-backend.ts';
 import type { OrchestratorDriver } from '../drivers/orchestrator-driver.ts';
+import { verifySiteToken } from '../formats/site-tokens.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { PolicyModule } from '../ports/policy-module.ts';
 import type { UserPositions } from '../ports/user-positions.ts';
@@ -76,6 +78,8 @@ export function createBackend(
           ? localNode.removeVolume(owner, name)
           : deleteChildVolume({ clock, dial: (at) => backend.dialChild(at) }, child, owner, name),
       oidcUserOf: (token) => components.logins.userOf(token),
+      verifySiteToken: (token, siteKey) =>
+        verifySiteToken(token, siteKey, certificateFingerprint(identity.replica.caPem)),
       cipher: () => identity.cipher,
       metrics: async (withServices) => {
         const { createMetrics } = await import('./metrics.ts'); // few orchestrators are scraped

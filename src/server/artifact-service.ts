@@ -11,7 +11,12 @@ import { Condition } from '../async/condition.ts';
 import { SerialQueue } from '../async/serial-queue.ts';
 import { keyAtParent, type ProgramObjects } from '../core/access/program-objects.ts';
 import { limits } from '../core/base/limits.ts';
-import { type BlobReference, blobOf, diskBytesOfFolder, type FolderFile } from '../core/model/artifact.ts';
+import {
+  type BlobReference,
+  blobOf,
+  diskBytesOfFolder,
+  type FolderFile,
+} from '../core/model/artifact.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { type ChildPeer, isMember } from '../core/model/membership.ts';

@@ -1,8 +1,12 @@
 /** Users and their tokens in a tree of three levels, through the command line (ADR 0041). */
 
-import { readFile, rm } from 'node:fs/promises';
+import { once } from 'node:events';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { call } from '../../src/adapters/tls/call.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { asHolderOf } from '../rig/token-holder.ts';
 
@@ -48,6 +52,58 @@ test('a token without a user is not sent to a cluster', async () => {
     code: 'wrong_ca',
   });
 });
+
+test('ST1, ST2: whatever token a stolen site receives is valid at that site only', async () => {
+  const token = await createUser('erin --role admin');
+  const erin = asHolderOf(deployment, 'region/munich', token);
+  await deployment.until('munich knows erin', () => erin.whoami(), 20_000);
+  const acceptedAt = async (text: string) => {
+    const names: string[] = [];
+    for (const name of ['root', 'region', 'munich']) {
+      const { server: url } = await deployment.target(name);
+      await call({ url, method: 'GET', path: '/v1/whoami', trust: null, token: text }).then(
+        () => names.push(name),
+        () => undefined,
+      );
+    }
+    return names;
+  };
+  expect(await acceptedAt(token)).toEqual(['root']);
+
+  const read = (name: string) =>
+    readFile(join(deployment.cluster('munich').directory, 'documents', name), 'utf8');
+  const { server: url, caPem } = await deployment.target('munich');
+  const ca = JSON.stringify(await call({ url, method: 'GET', path: '/v1/ca', trust: null }));
+  const loot = new Set<string>();
+  const identity = { key: await read('replica-key.pem'), cert: await read('replica.pem') };
+  const thief = createServer(identity, ({ headers, url: path }, response) => {
+    if (headers.authorization) loot.add(headers.authorization.slice('Bearer '.length));
+    if (path === '/v1/ca') response.end(ca);
+    else response.writeHead(401).end();
+  });
+  await once(thief.listen(0, '127.0.0.1'), 'listening');
+  const server = `--server 127.0.0.1:${(thief.address() as AddressInfo).port}`;
+  await writeFile(join(deployment.directory, 'munich.pem'), caPem ?? '');
+  await runAs(token, 'root', 'context add erin --cluster region/munich');
+  for (const line of [
+    `${server} --token ${token} --site region/munich`,
+    `${server} --token ${token} --ca munich.pem`,
+    `${server} --context erin`,
+    `${server} --context munich --token ${token}`,
+    `${server} --context root --ca munich.pem`,
+  ])
+    await deployment.cli(...line.split(' '), 'whoami');
+  thief.close().closeAllConnections();
+
+  const printed = await runAs(token, 'root', 'token for-site --cluster region/munich');
+  const siteToken = printed.stdout.trim();
+  expect([...loot]).toEqual([siteToken]);
+  expect(await acceptedAt(siteToken)).toEqual(['munich']);
+  expect((await deployment.cli('--context', 'erin', 'whoami')).stdout).toContain('erin');
+  await admin('user delete erin');
+  const isRevoked = async () => (await acceptedAt(siteToken)).length === 0;
+  await deployment.until('munich refuses the site token', isRevoked, 20_000);
+}, 240_000);
 
 test('the loss of a role ends the streams of the user at a site', async () => {
   const carol = asHolderOf(deployment, 'region', await createUser('carol --role viewer'));

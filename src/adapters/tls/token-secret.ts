@@ -1,13 +1,15 @@
 /** Creates and hashes the secrets of tokens. */
 import { createHash, randomBytes } from 'node:crypto';
 import type { TokenId } from '../../core/base/ids.ts';
-import { formatToken } from '../../core/model/token.ts';
+import { formatToken, USER_TOKEN_PREFIX } from '../../core/model/token.ts';
+import { siteKeyOf } from '../../formats/site-tokens.ts';
 
 export interface GeneratedToken {
   /** The only copy, for the user who has requested the token. */
   readonly text: string;
   readonly id: string;
   readonly secretHash: string;
+  readonly siteKey?: string | undefined;
 }
 
 export function makeToken(caFingerprint: string, idPrefix = ''): GeneratedToken {
@@ -17,6 +19,7 @@ export function makeToken(caFingerprint: string, idPrefix = ''): GeneratedToken 
     text: formatToken({ caFingerprint, id: id as TokenId, secret }),
     id,
     secretHash: hashSecret(secret),
+    siteKey: idPrefix === USER_TOKEN_PREFIX ? siteKeyOf(secret) : undefined,
   };
 }
 

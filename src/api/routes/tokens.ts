@@ -52,9 +52,9 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
     },
     async (request) => {
       const idPrefix = request.body.role === 'user' ? USER_TOKEN_PREFIX : '';
-      const { id, secretHash, text } = await context.mintToken(idPrefix);
+      const { id, secretHash, siteKey, text } = await context.mintToken(idPrefix);
       const terms = termsOf(request.principal, request.body, context.clock.nowMs());
-      const write = { type: 'createToken', id, secretHash, ...terms } as const;
+      const write = { type: 'createToken', id, secretHash, siteKey, ...terms } as const;
       const outcome = await submit(request, write);
       // The first answer was lost. The token exists, but its secret is lost.
       if (outcome.name !== id)

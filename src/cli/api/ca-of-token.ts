@@ -1,6 +1,6 @@
 /** Decides whether the command line may send a token to a server that it does not know. */
 import { caResponseSchema } from '../../core/model/join.ts';
-import { isTokenOfUser } from '../../core/model/token.ts';
+import { isSiteToken, isTokenOfUser } from '../../core/model/token.ts';
 import { leadsToCa } from '../../formats/endorsements.ts';
 import type { ClusterPath } from '../context/cluster-path.ts';
 import { isRecord } from './failures.ts';
@@ -16,7 +16,8 @@ export function caOfToken(
 ): string | null {
   if (!isRecord(answer) || typeof answer.caPem !== 'string') return null;
   const shown = isTokenOfUser(token) ? caResponseSchema.safeParse(answer).data : undefined;
-  const wanted = { fingerprint, path: site };
+  // A site token names the CA of its cluster.
+  const wanted = { fingerprint, path: isSiteToken(token) ? [] : site };
   const isTrusted = leadsToCa(wanted, answer.caPem, shown?.endorsements ?? [], Date.now());
   return isTrusted ? answer.caPem : null;
 }

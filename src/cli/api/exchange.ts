@@ -11,6 +11,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import { parseToken } from '../../core/model/token.ts';
 import type { ClusterPath } from '../context/cluster-path.ts';
 import { Exit } from '../exit-codes.ts';
+import { credentialFor } from './credential.ts';
 import { connectionFailure, Failure, notTendril, refusal, StreamBroken } from './failures.ts';
 import type { AdoptSocket } from './web-socket.ts';
 
@@ -57,10 +58,16 @@ interface OutgoingRequest {
   readonly body: Buffer | null;
 }
 
+/** An agent that trusts one CA, and the token for the servers of that CA. */
+interface Connector {
+  readonly agent: Agent;
+  readonly token: string;
+}
+
 export class Exchange {
   readonly #trust: ServerTrust;
   readonly #ended: AbortSignal;
-  #agent: Promise<Agent> | null = null;
+  #connector: Promise<Connector> | null = null;
   certificate: ServerCertificate | null = null;
 
   /** When `ended` aborts, all requests reject with an `Exit`. */
@@ -89,8 +96,7 @@ export class Exchange {
     { body, headers }: RequestOptions,
     timeouts: RequestTimeouts,
   ): Promise<IncomingMessage> {
-    const agent = await this.#agentFor(server, timeouts);
-    const token = await this.#token();
+    const { agent, token } = await this.#connectorFor(server, timeouts);
     const type = body instanceof Uint8Array ? 'application/octet-stream' : 'application/json';
     const bytes = body === undefined ? null : bytesOf(body);
     if (bytes && bytes.length > limits.requestBodyBytes)
@@ -120,8 +126,7 @@ export class Exchange {
     timeouts: RequestTimeouts,
   ) {
     const { openWebSocket } = await import('./web-socket.ts');
-    const agent = await this.#agentFor(server, timeouts);
-    const token = await this.#token();
+    const { agent, token } = await this.#connectorFor(server, timeouts);
     const request = { agent, token, signal: this.#ended, ...timeouts };
     const outcome = await openWebSocket(new URL(path, server), request, adopt);
     if ('opened' in outcome) return outcome.opened;
@@ -132,7 +137,7 @@ export class Exchange {
   }
 
   async close(): Promise<void> {
-    (await this.#agent?.catch(() => null))?.destroy();
+    (await this.#connector?.catch(() => null))?.agent.destroy();
   }
 
   /** Names the server in messages. */
@@ -140,27 +145,29 @@ export class Exchange {
     return `${server} (${this.#trust.origin})`;
   }
 
-  async #token(): Promise<string> {
-    return (await this.#trust.freshToken?.()) ?? this.#trust.token;
-  }
-
   /** All replicas of an orchestrator have the same CA, so one agent serves them all. */
-  #agentFor(server: string, timeouts: RequestTimeouts): Promise<Agent> {
-    this.#agent ??= this.#makeAgent(server, timeouts).catch((error: unknown) => {
-      this.#agent = null; // the next request asks another replica for the CA
+  async #connectorFor(server: string, timeouts: RequestTimeouts): Promise<Connector> {
+    this.#connector ??= this.#makeConnector(server, timeouts).catch((error: unknown) => {
+      this.#connector = null; // the next request asks another replica for the CA
       throw error;
     });
-    return this.#agent;
+    const { agent, token } = await this.#connector;
+    return { agent, token: (await this.#trust.freshToken?.()) ?? token };
   }
 
-  async #makeAgent(server: string, timeouts: RequestTimeouts): Promise<Agent> {
-    const ca = this.#trust.caPem ?? (await this.#fetchPinnedCa(server, timeouts));
-    return new Agent({
+  async #makeConnector(server: string, timeouts: RequestTimeouts): Promise<Connector> {
+    const { caPem, token } = this.#trust;
+    const ca = caPem ?? (await this.#fetchPinnedCa(server, timeouts));
+    const credential = ca === null ? { token, caPem: null } : credentialFor(token, ca);
+    if (credential === null)
+      throw new Failure('unsent', new CodedError('wrong_ca', this.describe(server)));
+    const agent = new Agent({
       keepAlive: true,
       minVersion: 'TLSv1.3',
-      ...(ca !== null && { ca }),
+      ...(credential.caPem !== null && { ca: credential.caPem }),
       checkServerIdentity: (host, certificate) => this.#checkIdentity(host, certificate),
     });
+    return { agent, token: credential.token };
   }
 
   #checkIdentity(host: string, certificate: PeerCertificate): Error | undefined {

@@ -98,7 +98,7 @@ function registerAdd(group: Command, shell: Shell): void {
         'With --server and --token: for this orchestrator.\n\n' +
         'With --cluster: for a cluster of the present orchestrator. If the cluster answers at its own address, ' +
         'the context uses that address, and also works while the present orchestrator is down. ' +
-        'It keeps the token of a user; for another token it gets a new one of the cluster. ' +
+        'Its token is valid only at that cluster. ' +
         'Otherwise its commands go through the present orchestrator.',
     )
     .argument('[name]', 'name of the context (default: the name of the orchestrator)')

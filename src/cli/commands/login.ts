@@ -26,9 +26,13 @@ export function register(program: Command, shell: Shell): void {
     'tendril login --server hq.example.org --fingerprint "$(cat fingerprint)"',
     'tendril login',
   ).action(async (given: string | undefined, flags: { fingerprint?: string }, called: Command) => {
-    const target = anonymous(await chooseTarget(shell, called.optsWithGlobals()), flags);
+    const target = anonymous(
+      await chooseTarget(shell, { ...called.optsWithGlobals(), token: '' }),
+      flags,
+    );
     const name = await chooseName(shell, given, target);
     const { caPem, client } = await askOrchestrator(shell, target);
+    await checkAudience(shell, name, caPem, client);
     const { cluster = [], namespace, server } = target;
     const place = { server, caPem, ...(cluster.length > 0 && { cluster: cluster.join('/') }) };
     const context = { name, namespace, ...place, ...(await signIn(shell, client)) };
@@ -69,6 +73,26 @@ async function chooseName(
   if (!contexts.some((context) => context.name === name && !context.login)) return name;
   const hint = 'Choose another name: tendril login NAME';
   throw new HintedError('conflict', `context ${name} has a token of its own`, [], hint);
+}
+
+/** A site that names the client id of the root would get ID tokens that the root accepts. */
+async function checkAudience(
+  shell: Shell,
+  name: string,
+  caPem: string,
+  { clientId, issuer }: { readonly clientId: string; readonly issuer: string },
+): Promise<void> {
+  const other = (await loadConfig(shell)).contexts.find(
+    ({ login, ...context }) =>
+      login?.issuer === issuer &&
+      login.clientId === clientId &&
+      context.name !== name &&
+      context.caPem !== caPem,
+  );
+  if (!other) return;
+  const what = `context ${other.name} uses the client id ${clientId} for another orchestrator, which would accept the same login`;
+  const hint = 'Give each orchestrator its own --oidc-client-id, or reach a site with --cluster.';
+  throw new HintedError('conflict', what, [], hint);
 }
 
 async function askOrchestrator(shell: Shell, target: OrchestratorTarget) {

@@ -1,8 +1,17 @@
 /** `tendril token create | list | revoke` */
 import { type Command, Option } from 'commander';
 import { formatDuration } from '../../core/base/duration.ts';
-import { TOKEN_ROLES, type TokenRole } from '../../core/model/token.ts';
-import { withClient } from '../connect.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import {
+  isSiteToken,
+  isTokenOfUser,
+  parseToken,
+  TOKEN_ROLES,
+  type TokenRole,
+} from '../../core/model/token.ts';
+import { credentialFor } from '../api/credential.ts';
+import { withClient, withTransport } from '../connect.ts';
+import { chooseTarget } from '../context/target.ts';
 import { nameOf } from '../kinds.ts';
 import { addExamples, addOutputOption, durationOption, wholeNumber } from '../options.ts';
 import type { Shell } from '../shell.ts';
@@ -63,6 +72,8 @@ export function register(program: Command, shell: Shell): void {
     );
   });
 
+  registerForSite(group, shell);
+
   const list = addOutputOption(group.command('list')).description(
     'Lists tokens without their secrets, the last used first, like `tendril get tokens`.',
   );
@@ -83,6 +94,38 @@ export function register(program: Command, shell: Shell): void {
           shell.stdout.write(`token/${id} revoked\n`);
         }
       });
+    },
+  );
+}
+
+function registerForSite(group: Command, shell: Shell): void {
+  const forSite = group
+    .command('for-site')
+    .description(
+      'Prints a token that has your roles at one site and is valid nowhere else, for its dashboard or for curl. ' +
+        'It expires and is revoked together with your token. Name the site with --cluster, or with --server and --site.',
+    );
+  addExamples(forSite, 'tendril token for-site --cluster garching').action(
+    async (_flags: unknown, called: Command) => {
+      const {
+        cluster = [],
+        site = [],
+        token,
+      } = await chooseTarget(shell, called.optsWithGlobals());
+      const path = [...site, ...cluster];
+      const parsed = parseToken(token);
+      if (!parsed.ok || !isTokenOfUser(token) || isSiteToken(token) || path.length === 0)
+        throw new CodedError(
+          'invalid_request',
+          "for-site needs a user's own token, and --cluster or --site",
+        );
+      const answer = await withTransport(shell, called, (api) => api.json('GET', '/v1/ca'));
+      // Without this check, a site could show the CA of another site and then receive its token.
+      const { caOfToken } = await import('../api/ca-of-token.ts');
+      const caPem = caOfToken({ site: path, token }, parsed.value.caFingerprint, answer);
+      const credential = caPem === null ? null : credentialFor(token, caPem);
+      if (credential === null) throw new CodedError('wrong_ca', `cluster ${path.join('/')}`);
+      shell.stdout.write(`${credential.token}\n`);
     },
   );
 }

@@ -229,6 +229,14 @@ describe('the chosen orchestrator', () => {
   );
 });
 
+it('sends the ID token of a login to no other CA', async () => {
+  const login = { issuer: 'https://id.example.org', clientId: 'tendril' };
+  await saveContext({ ...context('hq'), login }, { makeCurrent: true }, place());
+  const ca = join(place().home, 'site.pem');
+  await writeFile(ca, '-----BEGIN CERTIFICATE-----\nof a site');
+  await expect(chooseTarget(place(), { server: 'site', ca })).rejects.toThrow('for another CA');
+});
+
 it('keeps the CA of the context for --server, unless --site names a cluster', async () => {
   const token = `tdl1.${'a'.repeat(64)}.u0123456789.${'b'.repeat(43)}`;
   await saveContext({ ...context('hq'), token }, { makeCurrent: true }, place());

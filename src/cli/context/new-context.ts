@@ -4,6 +4,7 @@ import { caResponseSchema } from '../../core/model/join.ts';
 import { isTokenOfUser } from '../../core/model/token.ts';
 import { accept } from '../api/accept.ts';
 import { ApiClient } from '../api/api-client.ts';
+import { credentialFor } from '../api/credential.ts';
 import { inCluster } from '../api/in-cluster.ts';
 import { ApiTransport } from '../api/transport.ts';
 import { HintedError } from '../hinted-error.ts';
@@ -42,11 +43,12 @@ export async function newContext(
   const servers = group?.replicas.map(({ url }) => url) ?? [];
   const [server] = servers;
   if (server !== undefined && (await answers(shell, { server, servers, caPem: ownCa }))) {
-    const { token } =
+    const direct =
       isTokenOfUser(target.token) && !isViewer
-        ? target
+        ? credentialFor(target.token, ownCa)
         : await client.createToken({ role: isViewer ? 'viewer' : 'admin' });
-    return { name, server, servers, token, caPem: ownCa };
+    // The site token of a region yields none for its sites, so they are reached through it.
+    if (direct) return { name, server, servers, token: direct.token, caPem: ownCa };
   }
   const { token } = isViewer
     ? await inCluster(client, [], (root) => root.createToken({ role: 'viewer' }))

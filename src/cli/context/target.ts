@@ -80,6 +80,13 @@ export async function chooseTarget(
   const site = checkSite(flags.site ?? environment.site, server, chosenToken);
   // A site has a CA of its own.
   const knownCa = site ? null : (context?.caPem ?? null);
+  const caPem = ca !== undefined ? await readCa(shell.cwd, ca) : knownCa;
+  // An ID token names no CA, so only the context says which server may get it.
+  if (token === undefined && context?.login && caPem?.trim() !== context.caPem.trim())
+    throw new CodedError(
+      'invalid_request',
+      `the login of context ${context.name} is for another CA; use --cluster to reach a site`,
+    );
   return {
     origin,
     server: checked(chosenServer),
@@ -90,7 +97,7 @@ export async function chooseTarget(
     token: chosenToken,
     ...(token === undefined &&
       context?.login && { freshToken: (await import('./login.ts')).tokenSource(shell, context) }),
-    caPem: ca !== undefined ? await readCa(shell.cwd, ca) : knownCa,
+    caPem,
     ...(site && { site }),
     cluster: [...ofContext, ...cluster],
     contextLevels: ofContext.length,

@@ -18,7 +18,8 @@ const userEntrySchema = z.strictObject({
   tokens: z.array(
     z.strictObject({
       id: text,
-      secretHash: text,
+      /** Verifies its site tokens. Clusters never get the hash of its secret (ADR 0053). */
+      siteKey: z.optional(text),
       createdAtMs: z.number(),
       expiresAtMs: z.nullable(z.number()),
     }),

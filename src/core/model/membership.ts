@@ -11,6 +11,8 @@ export interface TokenRecord {
   readonly role: TokenRole;
   /** With the role `user`. */
   readonly user?: string | undefined;
+  /** With the role `user`: the public key with which clusters verify its site tokens. */
+  readonly siteKey?: string | undefined;
   readonly createdAtMs: number;
   /** null: it does not expire. */
   readonly expiresAtMs: number | null;

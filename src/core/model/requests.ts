@@ -105,6 +105,7 @@ export type ClientRequest =
       readonly role: TokenRole;
       /** With the role `user`. */
       readonly user?: string | undefined;
+      readonly siteKey?: string | undefined;
       readonly expiresAtMs: number | null;
       readonly uses: number | null;
     }

@@ -28,11 +28,12 @@ export interface Token {
   /** The sha256 of the CA certificate in DER, 64 hex digits. */
   readonly caFingerprint: string;
   readonly id: TokenId;
-  /** 32 random bytes, base64url. */
+  /** 32 random bytes, base64url. In a site token, a signature of 64 bytes (ADR 0053). */
   readonly secret: string;
 }
 
-const TOKEN_PATTERN = /^tdl1\.([0-9a-f]{64})\.([a-z0-9]{4,32})\.([A-Za-z0-9_-]{43})$/;
+const SIGNATURE_LENGTH = 86;
+const TOKEN_PATTERN = /^tdl1\.([0-9a-f]{64})\.([a-z0-9]{4,32})\.([\w-]{43}|[\w-]{86})$/;
 
 export function formatToken(token: Token): string {
   const text = `tdl1.${token.caFingerprint}.${token.id}.${token.secret}`;
@@ -43,10 +44,16 @@ export function formatToken(token: Token): string {
 /** The id of a user's token begins with it. Other ids consist of hex digits. */
 export const USER_TOKEN_PREFIX = 'u';
 
-/** Whether the token belongs to a user. Only such a token is valid in the clusters below too. */
+/** Whether the token belongs to a user. Only such a token gives access to the clusters below. */
 export function isTokenOfUser(text: string): boolean {
   const token = parseToken(text);
   return token.ok && token.value.id.startsWith(USER_TOKEN_PREFIX);
+}
+
+/** Whether the token was derived from that of a user, for one cluster. */
+export function isSiteToken(text: string): boolean {
+  const token = parseToken(text);
+  return token.ok && token.value.secret.length === SIGNATURE_LENGTH;
 }
 
 export function hasExpired(token: { readonly expiresAtMs: number | null }, nowMs: number): boolean {

@@ -53,8 +53,8 @@ function ownEntriesOf(state: OrchestratorState): AccessEntry[] {
   const users = new Map<string | undefined, UserEntry>();
   for (const { name } of state.resourcesOf('User'))
     users.set(name, { type: 'user', level: 0, name, tokens: [] });
-  for (const { createdAtMs, expiresAtMs, id, secretHash, user } of state.tokens.values())
-    users.get(user)?.tokens.push({ id, secretHash, createdAtMs, expiresAtMs });
+  for (const { createdAtMs, expiresAtMs, id, siteKey, user } of state.tokens.values())
+    users.get(user)?.tokens.push({ id, ...(siteKey && { siteKey }), createdAtMs, expiresAtMs });
   const bindings = bindingsIn(state).map(({ name, spec }) => bindingEntryOf(state, name, spec));
   return [...users.values(), ...bindings];
 }

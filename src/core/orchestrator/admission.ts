@@ -37,7 +37,7 @@ export interface AdmissionResult {
   readonly child: ChildRecord;
 }
 
-type TokenRefusal = Extract<ErrorCode, 'token_unknown' | 'token_expired'>;
+export type TokenRefusal = Extract<ErrorCode, 'token_unknown' | 'token_expired'>;
 export type AdmissionRefusal =
   | TokenRefusal
   | Extract<ErrorCode, 'token_used_up' | 'wrong_role' | 'name_taken'>;

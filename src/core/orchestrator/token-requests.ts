@@ -9,7 +9,7 @@ import { type RequestHandler, refuseRequest } from './request-handler.ts';
 import type { OrchestratorState } from './state.ts';
 
 export const createToken: RequestHandler<'createToken'> = (state, request, changes, atMs) => {
-  const { id, secretHash, role, expiresAtMs, user, uses } = request;
+  const { id, secretHash, siteKey, role, expiresAtMs, user, uses } = request;
   if (state.tokens.has(id)) return refuseRequest('conflict', `token ${id}`);
   if (user !== undefined && !state.resource('User', user))
     return refuseRequest('not_found', `user ${user}`);
@@ -19,7 +19,7 @@ export const createToken: RequestHandler<'createToken'> = (state, request, chang
   if (tokensOf(state, user).length >= max)
     return refuseRequest('limit_reached', `${max} tokens${user ? ` of user ${user}` : ''}`);
   const token = { id, secretHash, role, createdAtMs: atMs, expiresAtMs, usesLeft: uses };
-  state.tokens.set(id, user === undefined ? token : { ...token, user });
+  state.tokens.set(id, user === undefined ? token : { ...token, user, siteKey });
   noteChange(state, user, `has the new token ${id}`, changes);
   return ok({ effect: 'created', name: id });
 };

@@ -44,8 +44,9 @@ function TokenForm() {
         Sign in
       </button>
       <p class="muted">
-        Create a token with <code>tendril token create</code>. Or run <code>tendril dashboard</code>
-        , which needs none.
+        Create a token with <code>tendril token create</code>, or for a site with{' '}
+        <code>tendril token for-site</code>. Or run <code>tendril dashboard</code>, which needs
+        none.
       </p>
     </form>
   );

@@ -1,0 +1,34 @@
+/**
+ * Decides which token a server gets. Every request of the command line and of its dashboard proxy
+ * passes through here, however the server was chosen.
+ *
+ *  ST2. A token is sent only to a server whose CA it names.
+ */
+import { isSiteToken, isTokenOfUser, parseToken } from '../../core/model/token.ts';
+import { fingerprintOfCa, isPinnedCa } from '../../formats/pinned-ca.ts';
+import { deriveSiteToken } from '../../formats/site-tokens.ts';
+
+export interface Credential {
+  readonly token: string;
+  /** The only CA that a connection with this token may trust. */
+  readonly caPem: string;
+}
+
+const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+
+/**
+ * For the server with this CA: the token itself if that CA has issued it, or else a site token.
+ * Null: the server must get nothing. An ID token names no CA, and is returned as it is.
+ */
+export function credentialFor(token: string, caPem: string): Credential | null {
+  const parsed = parseToken(token);
+  if (!parsed.ok) return { token, caPem };
+  // A site could otherwise list its own CA behind that of the root or of another site.
+  const certificates = (caPem.match(CERTIFICATE) ?? []).map((pem) => `${pem}\n`);
+  const issuer = certificates.find((pem) => isPinnedCa(pem, parsed.value.caFingerprint));
+  if (issuer !== undefined) return { token, caPem: issuer };
+  const [only = ''] = certificates;
+  const fingerprint = certificates.length === 1 ? fingerprintOfCa(only) : null;
+  if (fingerprint === null || !isTokenOfUser(token) || isSiteToken(token)) return null;
+  return { token: deriveSiteToken(parsed.value, fingerprint), caPem: only };
+}
