@@ -324,6 +324,9 @@ export class AgentDriver {
       case 'saveAssignments':
         this.#save(effect.stored);
         return;
+      case 'stageInstance':
+        this.#handleOutcome(this.#runner.stage(effect, (input) => this.#handle(input)));
+        return;
       case 'startInstance':
         this.#handleOutcome(this.#runner.start(effect, (input) => this.#handle(input)));
         return;

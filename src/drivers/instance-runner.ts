@@ -57,6 +57,13 @@ export const NODE_UNABLE: readonly ErrorCode[] = [
   'runtime_missing',
 ];
 
+/** A download that fails with one of these may succeed when the link is better. */
+const INTERRUPTED: readonly ErrorCode[] = [
+  'artifact_unavailable',
+  'image_unavailable',
+  'unavailable',
+];
+
 type StartedInput = Extract<AgentInput, { type: 'instanceStarted' }>;
 type Effect<Type extends AgentEffect['type']> = Extract<AgentEffect, { type: Type }>;
 
@@ -96,6 +103,37 @@ export class InstanceRunner {
       return { type: 'instanceStartFailed', id, reason, isNodeUnable };
     } finally {
       starts.finish(id); // before the outcome is handled, which may start it again
+    }
+  }
+
+  /** Also completes the assignment, which finds a missing label or a secret that cannot be opened. */
+  async stage(
+    { assignment }: Effect<'stageInstance'>,
+    onProgress: (input: AgentInput) => void,
+  ): Promise<AgentInput> {
+    const { artifacts, complete, logger, runtimes } = this.#components;
+    const { id, spec } = assignment;
+    try {
+      const completed = complete(assignment);
+      const placed = await artifacts.place(assignment);
+      await runtimes.get(spec.runtime).stage?.({
+        ...completed,
+        artifacts: placed,
+        onProgress: (step) => onProgress({ type: 'instanceStartProgressed', id, step }),
+      });
+      return { type: 'instanceStaged', id, assignment, failure: null };
+    } catch (error) {
+      const code = error instanceof CodedError ? error.code : 'internal';
+      if (error instanceof CodedError) logger.warn({ instance: id, code }, 'could not be staged');
+      else logDefect(logger, error, `staging of ${id}`);
+      const isLink = INTERRUPTED.includes(code);
+      const cause = NODE_UNABLE.includes(code) ? 'node' : isLink ? 'link' : 'version';
+      return {
+        type: 'instanceStaged',
+        id,
+        assignment,
+        failure: { reason: messageOf(error), cause },
+      };
     }
   }
 

@@ -41,6 +41,7 @@
  *       In a terminal it has the given size and type, and Ctrl-C interrupts it.
  *  R17. `measure` counts all processes of the instance, also those of its commands.
  *  R18. `archives` reads and writes only files that the user of the instance may read and write.
+ *  R19. After `stage`, `start` needs no download. `stage` starts nothing and leaves no instance.
  */
 
 import type { TerminalSize, TerminalSpec } from '../core/model/debug.ts';
@@ -116,6 +117,11 @@ export interface StartRequest {
   /** Called if the instance starts, but not quite as its spec says. */
   readonly onWarning?: ((warning: string) => void) | undefined;
 }
+
+export type StageRequest = Pick<
+  StartRequest,
+  'assignment' | 'artifacts' | 'secrets' | 'onProgress' | 'onWarning'
+>;
 
 export interface FoundInstance {
   readonly id: string;
@@ -224,6 +230,8 @@ export interface Runtime {
    * machine have their own. The listener receives the exits of running ones from now on.
    */
   list(): Promise<readonly FoundInstance[]>;
+  /** Only for a runtime that downloads something by itself, such as an image. Rejects as `start`. */
+  stage?(request: StageRequest): Promise<void>;
   /** Resolves with the endpoints once the process runs. */
   start(request: StartRequest): Promise<readonly Endpoint[]>;
   /**

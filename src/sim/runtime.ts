@@ -23,6 +23,7 @@ import type {
   RunningCommand,
   Runtime,
   RuntimeListener,
+  StageRequest,
   StartRequest,
 } from '../ports/runtime.ts';
 import { SimulationFailure } from './kernel/failure.ts';
@@ -78,6 +79,9 @@ export class Host {
     connected: [],
     roundTrips: [],
   });
+  /** The download that staging an instance needs. Scenarios replace it to delay or fail it. */
+  download: (assignment: Assignment) => Promise<void> = () =>
+    new Promise((resolve) => this.#later(this.init.startMs, resolve));
   readonly #components: HostComponents;
   /** They share the machine with the instances. */
   readonly tasks: TaskPrograms;
@@ -321,6 +325,13 @@ export class SimulatedRuntime implements Runtime {
       exitCode,
       endpoints,
     }));
+  }
+
+  async stage({ assignment }: StageRequest): Promise<void> {
+    const download = this.#host.download(assignment);
+    await Promise.allSettled([download]);
+    // A process that has ended sees no outcome.
+    await (this.lifetime.isOver ? new Promise(() => undefined) : download);
   }
 
   start(request: StartRequest): Promise<readonly Endpoint[]> {

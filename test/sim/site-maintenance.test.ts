@@ -93,17 +93,18 @@ describe.each([
     expect(commands()).toEqual(['1', '1']);
   });
 
-  it.each([{ placement: { labels: { disk: 'sdd' } } }])(
-    'keeps running, and rolls back, if no node can run an update: %j',
-    async (change) => {
-      const { s, ids, view } = await twoShops(version('1'));
-      await s.apply('till', version('2', change));
-      await s.world.run(400 * SECOND);
-      expect(view().failedUpdate).toMatchObject({ generation: 2 });
-      expect(s.ids('till')).toEqual(ids);
-      expect(s.starts()).toBe(2);
-    },
-  );
+  it.each([
+    { placement: { labels: { disk: 'sdd' } } },
+    { resources: { memory: '64Gi' } },
+    { resources: { devices: { gpu: 1 } } },
+  ])('keeps running, and rolls back, if no node can run an update: %j', async (change) => {
+    const { s, ids, view } = await twoShops(version('1'));
+    await s.apply('till', version('2', change));
+    await s.world.run(400 * SECOND);
+    expect(view().failedUpdate).toMatchObject({ generation: 2 });
+    expect(s.ids('till')).toEqual(ids);
+    expect(s.starts()).toBe(2);
+  });
 
   it('leaves a site that its placement no longer selects, even with a cordoned node', async () => {
     const { s, cordon } = await twoShops(version('1'));

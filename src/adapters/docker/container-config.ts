@@ -15,7 +15,7 @@ import { type Endpoint, endpointOf, endpointSchema } from '../../core/model/mess
 import { requirePath, toAbsolutePath } from '../../core/model/paths.ts';
 import { type ImageLogin, isForProgram } from '../../core/model/secrets.ts';
 import type { PortSpec, ServiceSpec } from '../../core/model/service.ts';
-import type { StartRequest } from '../../ports/runtime.ts';
+import type { StageRequest, StartRequest } from '../../ports/runtime.ts';
 import type { SecretFolder } from '../../ports/secret-files.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import { devicesOf } from './container-devices.ts';
@@ -66,7 +66,7 @@ interface VolumeRequest extends Pick<StartRequest, 'placeImageVolumes'> {
 }
 
 /** Where the image of a container comes from. */
-interface ImageRequest extends Pick<StartRequest, 'onProgress' | 'onWarning'> {
+export interface ImageRequest extends Pick<StartRequest, 'onProgress' | 'onWarning'> {
   readonly name: string;
   readonly pullPolicy: ImagePullPolicy | undefined;
   readonly login: ImageLogin | null;
@@ -192,7 +192,7 @@ function orEmpty(words: readonly string[]): readonly string[] {
   return words.length === 0 ? [''] : words;
 }
 
-function imageRequestOf(request: StartRequest, spec: ContainerSpec): ImageRequest {
+export function imageRequestOf(request: StageRequest, spec: ContainerSpec): ImageRequest {
   if (!isImageName(spec.image))
     throw new CodedError('invalid_manifest', `spec.image: expected ${IMAGE_NAME_HINT}`);
   const blob = spec.blobs?.find(isImageArchive);

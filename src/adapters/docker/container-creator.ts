@@ -6,7 +6,7 @@
  */
 
 import { CodedError } from '../../core/model/errors.ts';
-import { type ContainerConfig, fingerprintOf } from './container-config.ts';
+import { type ContainerConfig, fingerprintOf, type ImageRequest } from './container-config.ts';
 import type { ContainerInstance, ContainerInstances } from './container-instances.ts';
 import type { CreateOutcome } from './engine-api.ts';
 import type { InspectedContainer } from './engine-schemas.ts';
@@ -42,7 +42,7 @@ export class ContainerCreator {
     signal: AbortSignal,
   ): Promise<ContainerInstance> {
     const { engine, images } = this.#components;
-    const image = await this.#prepareImage(name, config, signal);
+    const image = await this.#prepareImage(name, config.image, signal);
     for (;;) {
       const outcome = await this.#createOrPull(id, name, image, config, signal);
       if (outcome.kind === 'created') {
@@ -82,13 +82,22 @@ export class ContainerCreator {
     return findDifferences(body, container, isPodman);
   }
 
+  /** Gets the image as `create` would, without creating the container of this name. */
+  async fetchImage(name: string, request: ImageRequest, signal: AbortSignal): Promise<void> {
+    const { images } = this.#components.engine;
+    const image = await this.#prepareImage(name, request, signal);
+    const { digest } = parseImageReference(image);
+    const found = (await images.inspect(image)) ?? (digest && (await images.inspect(digest)));
+    if (!found) await this.#pullMissing(request, signal);
+  }
+
   /** Loads the archive, or renews an image that the node has. Returns the name to use. */
-  async #prepareImage(name: string, config: ContainerConfig, signal: AbortSignal): Promise<string> {
-    const { archive, name: image, onWarning } = config.image;
+  async #prepareImage(name: string, request: ImageRequest, signal: AbortSignal): Promise<string> {
+    const { archive, name: image, onWarning } = request;
     if (archive !== null) return await (await this.#openTransfers()).load(image, archive, signal);
-    if (!(await this.#needsRenewal(name, config))) return image;
+    if (!(await this.#needsRenewal(name, request))) return image;
     try {
-      await this.#pull(config, signal);
+      await this.#pull(request, signal);
     } catch (error) {
       if (!(error instanceof CodedError) || error.code !== 'image_unavailable') throw error;
       onWarning?.(`uses the image that its node had. ${error.message}`);
@@ -97,7 +106,7 @@ export class ContainerCreator {
   }
 
   /** By default, `latest` is renewed, but an image that a user has put on the node stays. */
-  async #needsRenewal(container: string, { image }: ContainerConfig): Promise<boolean> {
+  async #needsRenewal(container: string, image: ImageRequest): Promise<boolean> {
     const { engine, images } = this.#components;
     const isLatest = parseImageReference(image.name).version === 'latest';
     if (image.pullPolicy === undefined ? !isLatest : image.pullPolicy !== 'always') return false;
@@ -113,7 +122,6 @@ export class ContainerCreator {
     config: ContainerConfig,
     signal: AbortSignal,
   ): Promise<Exclude<Creation, { kind: 'no_image' }>> {
-    const { archive, pullPolicy } = config.image;
     const create = async (Image: string): Promise<Creation> => {
       await (await this.#transfers)?.untilNamesAreRight(signal);
       const complete = await this.#withVolumes(config, Image, { id, container: name });
@@ -129,9 +137,7 @@ export class ContainerCreator {
     const { digest } = parseImageReference(image);
     const byId = digest === null ? first : await create(digest);
     if (byId.kind !== 'no_image') return byId;
-    if (pullPolicy === 'never')
-      throw new CodedError('node_unsuitable', `it lacks ${image}, and imagePullPolicy is never`);
-    if (archive === null) await this.#pull(config, signal);
+    await this.#pullMissing(config.image, signal);
     const second = await create(image);
     if (second.kind === 'no_image')
       throw new CodedError('image_not_found', `${image} (${second.message})`);
@@ -153,7 +159,16 @@ export class ContainerCreator {
     return await prepareVolumes(this.#components, config, image, request);
   }
 
-  async #pull({ image }: ContainerConfig, signal: AbortSignal): Promise<void> {
+  async #pullMissing(image: ImageRequest, signal: AbortSignal): Promise<void> {
+    if (image.pullPolicy === 'never')
+      throw new CodedError(
+        'node_unsuitable',
+        `it lacks ${image.name}, and imagePullPolicy is never`,
+      );
+    if (image.archive === null) await this.#pull(image, signal);
+  }
+
+  async #pull(image: ImageRequest, signal: AbortSignal): Promise<void> {
     image.onProgress?.(`pulling ${image.name}`);
     await (await this.#openTransfers()).pull(image.name, image.login, signal);
   }

@@ -35,6 +35,7 @@ import type {
   RunningCommand,
   Runtime,
   RuntimeListener,
+  StageRequest,
   StartRequest,
 } from '../../ports/runtime.ts';
 import { ContainerCommands, type EndProcesses } from './container-commands.ts';
@@ -45,6 +46,7 @@ import {
   endpointsOf,
   IMAGE_VOLUMES_LABEL,
   INSTANCE_LABEL,
+  imageRequestOf,
   NODE_LABEL,
   noteOf,
 } from './container-config.ts';
@@ -189,6 +191,16 @@ export class ContainerRuntime implements Runtime {
       }),
     );
     return found.filter((instance) => instance !== null);
+  }
+
+  async stage(request: StageRequest): Promise<void> {
+    const { id, spec } = request.assignment;
+    assert(spec.runtime === 'container', `a ${spec.runtime} given to the container runtime`);
+    const image = imageRequestOf(request, spec);
+    await this.#queue.runStart(id, async (signal) => {
+      await this.#reachEngine();
+      await this.#creator.fetchImage(containerName(this.#node, id), image, signal);
+    });
   }
 
   async start(request: StartRequest): Promise<readonly Endpoint[]> {

@@ -7,6 +7,7 @@
  * This file passes each input to the part that handles it. The parts are
  *  - `desired-state.ts`: the assignments, and how they become durable,
  *  - `lifecycle.ts`: the instances, and their next effects,
+ *  - `staging.ts`: the downloads of an instance that may not start yet,
  *  - `node-resources.ts`: what the node has, and what is free,
  *  - `node-uplink.ts`: the reports to the parent,
  *  - `usage-monitor.ts`: how self-organising services are used,
@@ -30,6 +31,7 @@
  *  E7. Every failure of an instance is a state of that instance.
  *  E8. An instance starts only when no other one is left that has the same volumes. It also
  *      waits for a stopping instance that writes to one of its writable host folders.
+ *  E9. An instance whose assignment says `isStaging` does not start, also not after a reboot.
  */
 import type { Tenant } from '../access/tenants.ts';
 import { unreachable } from '../base/assert.ts';
@@ -208,6 +210,9 @@ export class Agent {
     switch (input.type) {
       case 'instanceStarted':
         lifecycle.started(input, nowMs);
+        return;
+      case 'instanceStaged':
+        lifecycle.staging.finished(input, nowMs);
         return;
       case 'instanceStartProgressed':
         lifecycle.startProgressed(input.id, input.step, nowMs);

@@ -27,6 +27,15 @@ export interface RecoveredInstance {
   readonly endpoints: readonly Endpoint[];
 }
 
+export interface StagingFailure {
+  readonly reason: string;
+  /**
+   * `link`: a download was interrupted, which says nothing about the version. `node`: this node
+   * lacks something that the instance needs. `version`: any other cause, such as a misspelt image.
+   */
+  readonly cause: 'link' | 'node' | 'version';
+}
+
 export type AgentInput =
   /**
    * The first input, exactly once. `saved`: the desired state on disk; null: none. `startCrashes`:
@@ -49,7 +58,14 @@ export type AgentInput =
       /** What this node cannot do for it. */
       readonly warning?: string | undefined;
     }
-  /** A start takes longer. `step`: what the node does now, such as `pulling busybox`. */
+  /** Answers `stageInstance`, with the same `assignment`. `failure` is null on success. */
+  | {
+      readonly type: 'instanceStaged';
+      readonly id: string;
+      readonly assignment: Assignment;
+      readonly failure: StagingFailure | null;
+    }
+  /** A start or a download takes longer. `step`: what the node does now, such as `pulling busybox`. */
   | { readonly type: 'instanceStartProgressed'; readonly id: string; readonly step: string }
   /** `isNodeUnable`: this node lacks something that the instance needs. Another may have it. */
   | {
@@ -132,6 +148,8 @@ export type AgentInput =
 
 export type AgentEffect =
   | { readonly type: 'saveAssignments'; readonly stored: StoredAssignments }
+  /** Downloads the artifacts and the image, and starts nothing. */
+  | { readonly type: 'stageInstance'; readonly assignment: Assignment }
   /** `endpoints`: those before a restart, so that the instance keeps its ports. */
   | {
       readonly type: 'startInstance';

@@ -37,6 +37,8 @@ export class InstanceOnNode {
   lostDevice: string | null = null;
   /** Set while a live migration may have paused its guest. */
   migration: InstanceMigration | null = null;
+  /** The download for this assignment, if it is running or has succeeded (staging.ts). */
+  stage: { readonly assignment: Assignment; readonly isDone: boolean } | null = null;
   /** Why it was restarted. */
   restartReason = '';
   /** What this node cannot do for it. */
@@ -84,6 +86,10 @@ export class InstanceOnNode {
   set assignment(assignment: Assignment) {
     this.#assignment = assignment;
     this.#compare();
+    if (this.stage && !isSameProgram(this.stage.assignment.spec, assignment.spec)) {
+      this.stage = null;
+      this.#report = { ...this.#report, isStaged: undefined };
+    }
     if (!assignment.spec.selfOrganising && this.#report.usage) this.reportUsage(undefined);
   }
 
@@ -137,7 +143,7 @@ export class InstanceOnNode {
     state: InstanceState,
     nowMs: number,
     changes: Partial<
-      Pick<InstanceReport, 'reason' | 'endpoints' | 'restarts' | 'exitCode' | 'ready'>
+      Pick<InstanceReport, 'reason' | 'endpoints' | 'restarts' | 'exitCode' | 'ready' | 'isStaged'>
     > = {},
   ): void {
     const before = this.#report;
@@ -153,6 +159,7 @@ export class InstanceOnNode {
       reason,
       state,
       ready: changes.ready,
+      isStaged: changes.isStaged,
       usage: isSame ? before.usage : undefined,
       sinceMs: isSame ? before.sinceMs : nowMs,
     };

@@ -19,6 +19,7 @@ import type { InstanceOnNode } from './instance-on-node.ts';
 import { followOrder, isHeldByMigration, noteProcess } from './migration-orders.ts';
 import type { ParentAbsence } from './parent-absence.ts';
 import { countFailures, restartPauseMs } from './restart.ts';
+import { InstanceStaging } from './staging.ts';
 
 /** For strays, whose service and its `stopGrace` are unknown. */
 const STRAY_GRACE_MS = 10_000;
@@ -33,6 +34,7 @@ export interface LifecycleComponents {
 }
 
 export class InstanceLifecycle {
+  readonly staging: InstanceStaging;
   readonly #components: LifecycleComponents;
   readonly #instances: Map<string, InstanceOnNode>;
   readonly #emit: EmitEffect;
@@ -43,6 +45,7 @@ export class InstanceLifecycle {
     this.#components = components;
     this.#instances = components.instances;
     this.#emit = components.emit;
+    this.staging = new InstanceStaging(components);
     this.#health = new HealthChecks(components.emit, components.random);
   }
 
@@ -61,6 +64,10 @@ export class InstanceLifecycle {
     this.#components.absence.suspendWhenDue(instance, nowMs);
     if (instance.isSuspended) {
       if (instance.isProcessRunning) this.#stop(instance);
+      return;
+    }
+    if (this.staging.holdsBack(instance)) {
+      this.staging.beginWhenDue(instance, nowMs); // E9
       return;
     }
     if (instance.lostDevice !== null && instance.isProcessRunning) {
@@ -103,6 +110,10 @@ export class InstanceLifecycle {
         wakeMs = Math.min(wakeMs, instance.endsAtMs(nowMs));
         continue;
       }
+      if (this.staging.holdsBack(instance)) {
+        wakeMs = Math.min(wakeMs, this.staging.nextAttemptMs(instance));
+        continue;
+      }
       if (this.#areVolumesInUse(instance) || isHeldByMigration(instance)) continue;
       wakeMs = Math.min(wakeMs, this.#health.nextCheckMs(instance));
       if (this.#crashedStarts.mustWait(instance, nowMs))
@@ -139,6 +150,8 @@ export class InstanceLifecycle {
     const instance = this.#instances.get(id);
     if (instance?.state === 'STARTING' && instance.report.reason === '')
       instance.setState('STARTING', nowMs, { reason: step });
+    else if (instance?.stage?.isDone === false && instance.failures === 0)
+      instance.setState('SCHEDULED_NODE', nowMs, { reason: step });
   }
 
   startFailed(id: string, reason: string, isNodeUnable: boolean, nowMs: number): void {

@@ -110,7 +110,7 @@ export class NodeResources {
   lackFor(assignment: Assignment): string | null {
     if (!this.#runtimes.includes(assignment.spec.runtime))
       return `the node lacks the runtime ${assignment.spec.runtime}`;
-    const kind = findScarceKind(assignment.spec.resources.devices, this.#free().devices);
+    const kind = findScarceKind(this.#needOf(assignment).devices, this.#free().devices);
     if (kind !== undefined) return `the node lacks a free device ${kind}`;
     return this.lackOfCapacityFor(assignment);
   }
@@ -121,14 +121,14 @@ export class NodeResources {
     const tenants = this.tenants();
     if (tenants && hasOtherTenant(tenantOf(assignment), [...tenants, ...this.taskTenants]))
       return OTHER_TENANT;
-    const need = withDevices(requirementOf(spec), undefined);
+    const need = withDevices(this.#needOf(assignment), undefined);
     const free = this.#free();
     if (need.cpuMilli > free.cpuMilli)
       return `needs ${need.cpuMilli}m CPU, ${free.cpuMilli}m are free`;
     if (!fits(need, free))
       return `needs ${need.memoryBytes} bytes of memory and ${need.diskBytes} of disk, ${free.memoryBytes} and ${free.diskBytes} are free`;
     for (const port of spec.ports) {
-      const user = port.hostPort === undefined ? undefined : this.#userOfHostPort(port);
+      const user = port.hostPort === undefined ? undefined : this.#userOfHostPort(port, assignment);
       if (user) return `host port ${port.protocol}/${port.hostPort} is used by ${user.id}`;
     }
     return null;
@@ -171,10 +171,23 @@ export class NodeResources {
     return current;
   }
 
-  #userOfHostPort({ hostPort, protocol }: PortSpec): InstanceOnNode | undefined {
+  /** What the assignment needs in addition to the instance with which it shares its place. */
+  #needOf(assignment: Assignment): ResourceVector {
+    const partner = [...this.#instances.values()].find(
+      (other) => other.reservesResources && sharePlace(other.assignment, assignment),
+    );
+    const need = requirementOf(assignment.spec);
+    return partner ? subtract(need, requirementOf(partner.assignment.spec)) : need;
+  }
+
+  #userOfHostPort(
+    { hostPort, protocol }: PortSpec,
+    asking: Assignment,
+  ): InstanceOnNode | undefined {
     return [...this.#instances.values()].find(
       (instance) =>
         instance.reservesResources &&
+        !sharePlace(instance.assignment, asking) &&
         instance.assignment.spec.ports.some(
           (port) => port.hostPort === hostPort && port.protocol === protocol,
         ),
@@ -187,12 +200,21 @@ export class NodeResources {
 
   freeForTasks(): ResourceVector {
     let reserved = ZERO;
-    for (const instance of this.#instances.values())
-      if (instance.reservesResources)
-        reserved = add(reserved, requirementOf(instance.assignment.spec));
+    for (const { assignment, reservesResources } of this.#instances.values()) {
+      if (!reservesResources) continue;
+      const need = assignment.isStaging ? this.#needOf(assignment) : requirementOf(assignment.spec);
+      reserved = add(reserved, need);
+    }
     const free = subtract(this.#total, reserved);
     return { ...free, diskBytes: Math.min(free.diskBytes, this.#freeDiskBytes) };
   }
+}
+
+/** A staging instance and the instance that it replaces never run at the same time. */
+function sharePlace(a: Assignment, b: Assignment): boolean {
+  return (
+    (a.isStaging === true && a.replaces === b.id) || (b.isStaging === true && b.replaces === a.id)
+  );
 }
 
 function tenantOf({ id, spec }: Assignment): Tenant {

@@ -38,6 +38,8 @@ const storedAssignmentsList = z.array(
     service: z.string(),
     spec: z.unknown(),
     migration: z.optional(migrationOrderSchema),
+    replaces: z.optional(z.string()),
+    isStaging: z.optional(z.literal(true)),
   }),
 );
 const storedAssignmentsSchema = z.object({
@@ -52,11 +54,13 @@ const storedAssignmentsSchema = z.object({
 });
 
 export function writeStoredAssignments(stored: StoredAssignments): string {
-  const write = ({ id, migration, service, spec }: Assignment) => ({
+  const write = ({ id, isStaging, migration, replaces, service, spec }: Assignment) => ({
     id,
     service,
     spec: writeSpec(spec),
     migration,
+    replaces,
+    isStaging,
   });
   const { assignments, leaving } = stored;
   return JSON.stringify({

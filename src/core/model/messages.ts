@@ -91,6 +91,8 @@ export const instanceReportSchema = z.strictObject({
   variant: z.optional(variantNameSchema),
   /** Set while a RUNNING instance fails its readiness check. Older parents do not know it. */
   ready: z.optional(z.literal(false)),
+  /** Answers `isStaging`: its node has everything that the instance needs to start. */
+  isStaged: z.optional(z.literal(true)),
   /**
    * Set by a cluster that has restarted, while the nodes with the instance have not connected. What
    * it has reported before is still true. Older parents do not know it.
@@ -155,10 +157,12 @@ export const assignmentSchema = z.strictObject({
    */
   restart: z.optional(z.int()),
   /**
-   * For a cluster: the instance there that it replaces, so that it runs near the same users. Sent
-   * to clusters with the feature `tasks`.
+   * The instance at this child that it replaces. A cluster runs the successor near the same users.
+   * With `isStaging`, the successor may also take over the place of that instance.
    */
   replaces: z.optional(instanceId),
+  /** The node downloads the image and the artifacts, but does not start the instance yet. */
+  isStaging: z.optional(z.literal(true)),
   /** For a cluster, with an instance for each place: how many a quota allows there. */
   allowedCopies: z.optional(copyCount),
   /** During a live migration. Only children with the feature `runtimes` run virtual machines. */
@@ -335,9 +339,9 @@ export type DownMessage = z.output<typeof downMessageSchema>;
 export function encodeMessage(message: UpMessage | DownMessage): string {
   if (message.type !== 'desired') return JSON.stringify(message);
   const set = message.set.map(
-    ({ allowedCopies, id, migration, replaces, restart, service, spec }) => ({
+    ({ allowedCopies, id, isStaging, migration, replaces, restart, service, spec }) => ({
       ...{ id, service, spec: writeSpec(spec) },
-      ...{ allowedCopies, migration, replaces, restart },
+      ...{ allowedCopies, isStaging, migration, replaces, restart },
     }),
   );
   const tasks = message.tasks && withStoredPrograms(message.tasks);

@@ -25,6 +25,7 @@ import {
   claimVolumes,
   deletingVolume,
   hasVolumes,
+  inheritsVolumes,
   keepVolumes,
   leaveVolumes,
   ownerOf,
@@ -76,6 +77,7 @@ type InstanceDecision = Extract<
   {
     do:
       | 'place'
+      | 'activate'
       | 'unplace'
       | 'stop'
       | 'forget'
@@ -107,7 +109,12 @@ function changeInstance(
         changes.capacityFreed = true;
         return;
       }
+      if (decision.isStaging) instance.isStaging = true;
       addToDesiredState(state, instance, decision, decider, changes);
+      break;
+    case 'activate':
+      instance.isStaging = undefined;
+      reviseAssignment(state, instance, changes);
       break;
     case 'unplace':
       if (instance.leaving !== null || instance.child === null) return;
@@ -267,6 +274,7 @@ function createInstance(
     generation: decision.generation,
     createdAtMs: atMs,
     replaces: decision.replaces,
+    isStaging: decision.isStaging,
     target: decision.target,
     avoid: decision.avoid,
     place: decision.place,
@@ -319,7 +327,8 @@ function addToDesiredState(
   // S6, also if the state has changed since the decision.
   if (
     hasVolumes(state, instance) &&
-    (volumePlaces(state, instance).userAt(child, member.record.kind) ||
+    ((!inheritsVolumes(state, instance, child) &&
+      volumePlaces(state, instance).userAt(child, member.record.kind)) ||
       deletingVolume(state, ownerOf(state, instance), state.specOf(instance), child))
   ) {
     changes.capacityFreed = true;

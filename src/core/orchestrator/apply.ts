@@ -215,6 +215,10 @@ function applyParentDesired(
       // settings.
       if (service.deleting) service.deleting = false;
       service.allowedCopies = assignment.allowedCopies;
+      service.isStaging = assignment.isStaging;
+      for (const instance of state.instancesOf(key))
+        if (service.isStaging && instance.child === null) instance.isStaging = true;
+      if (assignment.replaces) service.replaces = parentKey(assignment.replaces);
       changeParentSpec(state, service, assignment, changes);
       passOrderOn(state, service, assignment.migration, changes);
     } else {
@@ -228,6 +232,7 @@ function applyParentDesired(
         atMs,
       });
       added.allowedCopies = assignment.allowedCopies;
+      added.isStaging = assignment.isStaging;
       added.migration = assignment.migration;
       added.parentRestart = assignment.restart;
       added.replaces = assignment.replaces && parentKey(assignment.replaces);

@@ -381,6 +381,7 @@ function upwardReport(
     lastFailure: report?.lastFailure,
     variant: report?.variant,
     ready: report?.ready,
+    isStaged: report?.isStaged,
     ...(service.migration && { migration: report?.migration }),
     ...(spec.selfOrganising ? progressOfCopies(service, context) : {}),
   };

@@ -41,6 +41,7 @@ export type Decision =
       readonly addition?: Addition | undefined;
       /** It starts without a guest, as the target of a live migration. */
       readonly isLive?: true | undefined;
+      readonly isStaging?: true | undefined;
       readonly child: string | null;
       /** Why the child was chosen. Missing in entries of older versions. */
       readonly seen?: PlacementFacts | undefined;
@@ -50,7 +51,11 @@ export type Decision =
       readonly instance: string;
       readonly child: string;
       readonly seen?: PlacementFacts | undefined;
+      /** It only fits once the instance that it replaces has stopped. */
+      readonly isStaging?: true | undefined;
     }
+  /** A staging instance may start. */
+  | { readonly do: 'activate'; readonly instance: string }
   /** Its child has refused it. */
   | { readonly do: 'unplace'; readonly instance: string }
   | {

@@ -14,6 +14,7 @@ import type { ObservedChild } from './observed-child.ts';
 import { isForEachPlace } from './places.ts';
 import { assignedVersion, type ChildState, type InstanceRecord } from './records.ts';
 import { specOfAssignment } from './services.ts';
+import { replacedInstances } from './staging.ts';
 import type { OrchestratorState } from './state.ts';
 import { stampedEpoch } from './version-stamps.ts';
 
@@ -30,14 +31,16 @@ export function assignmentFor(
   const { toCluster, toNode } = sentSpecsOf(state.specOf(instance), cluster, state.name);
   const isCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
   const spec = isCluster ? toCluster : toNode;
-  const old = state.instances.get(instance.replaces ?? '');
-  const isReplacedThere = instance.avoid === null && old?.child === instance.child;
+  const old = replacedInstances(state, instance).find(({ child }) => child === instance.child);
+  const isNear =
+    isCluster && canReplace && instance.avoid === null && old?.id === instance.replaces;
   const isLimited = isCluster && canLimit && hasLimitedCopies(state, service);
   const assignment = {
     id: instance.id,
     service: service.service,
     spec: isCluster ? specForCluster(instance, spec) : spec,
-    ...(isCluster && canReplace && old && isReplacedThere ? { replaces: old.id } : {}),
+    ...(old && (isNear || instance.isStaging) ? { replaces: old.id } : {}),
+    ...(instance.isStaging && { isStaging: true as const }),
     ...(isLimited && { allowedCopies: instance.share ?? 1 }),
     ...(instance.migration && { migration: instance.migration }),
   };

@@ -31,6 +31,7 @@ test.each(['node', 'cluster'].flatMap((kind) => CHANGES.map((row) => [kind, ...r
     expect(site.states()).toEqual({ 'web-1': 'RUNNING' });
 
     site.request(web({ replicas: 1, resources: { devices }, ...change }));
-    expect(site.on('child')).toEqual(endsFirst ? [] : ['web-1']);
+    site.stage('child');
+    expect(site.on('child')).toEqual(endsFirst ? ['web-2'] : ['web-1']);
   },
 );

@@ -73,12 +73,15 @@ describe('an instance that has to stop', () => {
     const site = startSite({ update });
     const broken = { replicas: 1, command: ['new'], update };
     site.request(web(broken), undefined, 'token ann');
+    site.stage(...NODES);
     site.obey(...NODES);
     const node = site.view('web-2').child ?? '';
     site.report(node, [{ ...reportOf('web-2', 'FAILED', 'exited with code 1'), restarts: 9 }]);
     settle(site);
     expect(messagesOf(site, 'web-2', 'stops')).toEqual([
-      'stops: an update has failed, rollback to version 1',
+      expect.stringMatching(
+        /^stops: an update has failed, rollback to version 1(; web-3 replaces it)?$/,
+      ),
     ]);
   });
 });

@@ -12,10 +12,9 @@ import type { PlacementFacts } from '../model/decisions.ts';
 import { NO_ROOM } from '../model/messages.ts';
 import type { PlacementPolicyName, ServiceSpec } from '../model/service.ts';
 import type { RefusalView } from '../model/views.ts';
-import { evaluate } from '../placement/filter.ts';
+import { isLackOfRoom, suitsAvailableNode } from '../placement/explain.ts';
 import { POLICIES } from '../placement/policies.ts';
 import { type RankedChoice, Ranking } from '../placement/ranking.ts';
-import { fitsInClusterAfterEnd } from '../placement/replacing.ts';
 import type { Candidate } from '../placement/requirement.ts';
 import { checkSatisfiable } from '../placement/satisfiable.ts';
 import { refusalsOf } from '../placement/scoring.ts';
@@ -252,29 +251,38 @@ export class Placer {
   }
 
   /**
-   * Whether the successor would fit on the child of `old` if `old` were stopped. A node is only
-   * assigned what fits its report. If it has refused the successor, stopping `old` would not help.
+   * Checks whether the successor fits on the child of `old` once `old` has stopped. A summary does
+   * not say which node of a cluster runs `old`, so a cluster that only lacks room is asked, and
+   * checks for itself. Returns the facts for the decision record, if there are any.
    */
-  fitsInPlaceOf(successor: InstanceRecord, old: InstanceRecord): boolean {
-    const candidate = old.child === null ? undefined : this.#candidates.get(old.child);
-    if (!candidate || !this.#near.isNear(successor.service, candidate)) return false;
-    const refusal = this.#observed
-      .refusalsOf(successor.id, this.#nowMs)
-      .find(({ child }) => child === old.child);
-    if (refusal && (candidate.kind === 'node' || !refusal.reason.startsWith(NO_ROOM))) return false;
-    const spec = this.#state.specOf(successor);
-    const oldSpec = this.#state.specOf(old);
-    const { demand } = this.#demands.of(spec);
-    if (candidate.kind === 'cluster') {
-      const wasRefused = refusal !== undefined;
-      return fitsInClusterAfterEnd({ before: oldSpec, after: spec, demand, wasRefused }, candidate);
+  findPlaceOf(
+    successor: InstanceRecord,
+    old: InstanceRecord,
+  ): Result<PlacementFacts | undefined, readonly RefusalView[]> {
+    this.#refresh();
+    const candidate = this.#candidates.get(old.child ?? '');
+    if (!candidate) return refused([]);
+    const { kind, name } = candidate;
+    const exclude = new Map<string, string>();
+    if (!this.#near.isNear(successor.service, candidate))
+      exclude.set(name, 'is not near the services that it uses');
+    for (const { child, reason } of this.#observed.refusalsOf(successor.id, this.#nowMs)) {
+      const wasBesideOld = kind === 'cluster' && reason.startsWith(NO_ROOM) && !successor.isStaging;
+      if (!wasBesideOld) exclude.set(child, `refused it: ${reason}`);
     }
+    const oldSpec = this.#state.specOf(old);
     const { hostPorts } = this.#demands.of(oldSpec).demand;
     const usedHostPorts = new Set(
       [...(candidate.usedHostPorts ?? [])].filter((port) => !hostPorts.includes(port)),
     );
-    const summary = release(candidate.summary, requirementOf(oldSpec));
-    return typeof evaluate(demand, { ...candidate, usedHostPorts, summary }) !== 'string';
+    const summary =
+      kind === 'node' ? release(candidate.summary, requirementOf(oldSpec)) : candidate.summary;
+    const demanded = this.#demands.of(this.#state.specOf(successor), successor);
+    const found = chooseByPolicy(demanded, [{ ...candidate, usedHostPorts, summary }], exclude);
+    if (found.ok) return ok(found.value.facts);
+    const mayFit =
+      found.error.every(isLackOfRoom) && suitsAvailableNode(demanded.demand, candidate);
+    return kind === 'cluster' && mayFit ? ok(undefined) : found;
   }
 
   /** Whether any child could run the service with nothing else on it. If not, the reasons. */

@@ -24,6 +24,7 @@ import type { StepBudget } from './step-budget.ts';
 import { isUpdating } from './update-progress.ts';
 import type { UserContext } from './user-context.ts';
 import { stateOf } from './views.ts';
+import { describeVolumes, refusalsOfKeepers } from './volumes.ts';
 
 /**
  * Each report about an instance leads to a look at all instances of its service. So a large service
@@ -192,7 +193,7 @@ export class ReconcileQueue {
         users: this.#components.users,
         isParentConnected: this.#components.isParentConnected,
         hasFeature: (feature) => this.#components.features.has(feature),
-        fitsInPlaceOf: (successor, old) => this.#fitsInPlaceOf(successor, old),
+        tryPlaceOf: (...pair) => this.#tryPlaceOf(...pair),
         isAwaitingScores: () => this.#isAwaitingScores(key),
         placesOf: (spec) => this.#placer.placesOf(spec),
         waitForQuota: (places) => this.#waitForQuota(key, places),
@@ -262,12 +263,15 @@ export class ReconcileQueue {
       this.#refusals.delete(request.instance);
       return found.value;
     }
-    if (this.#isAwaitingScores(service)) return null;
-    this.#waiting.add(service);
-    if (this.#sameRefusals(found.error, this.#refusals.get(request.instance))) return null;
-    this.#refusals.set(request.instance, found.error);
-    this.#feed.refusalsChanged(service, request.instance);
+    if (!this.#isAwaitingScores(service)) this.#wait(service, request.instance, found.error);
     return null;
+  }
+
+  #wait(service: string, instance: string, refusals: readonly RefusalView[]): void {
+    this.#waiting.add(service);
+    if (this.#sameRefusals(refusals, this.#refusals.get(instance))) return;
+    this.#refusals.set(instance, refusals);
+    this.#feed.refusalsChanged(service, instance);
   }
 
   #waitForQuota(service: string, places: readonly string[]): void {
@@ -278,12 +282,23 @@ export class ReconcileQueue {
     this.#feed.refusalsChanged(service);
   }
 
-  /** Stopping the old instance does not help if the policy module excludes its child. */
-  #fitsInPlaceOf(successor: InstanceRecord, old: InstanceRecord): boolean {
+  #tryPlaceOf(successor: InstanceRecord, old: InstanceRecord, isOnlyPlace: boolean) {
+    // Stopping the old instance does not help if the policy module excludes its child.
     const isExcluded = this.#refusals
       .get(successor.id)
       ?.some(({ child, detail }) => child === old.child && detail === EXCLUDED_BY_MODULE);
-    return !isExcluded && this.#placer.fitsInPlaceOf(successor, old);
+    if (isExcluded || old.child === null) return { fits: false };
+    const found = this.#placer.findPlaceOf(successor, old);
+    if (found.ok && successor.isStaging) this.#refusals.delete(successor.id);
+    if (found.ok) return { fits: true, facts: found.value };
+    const what = `its ${describeVolumes(this.#state.specOf(old))}`;
+    if (isOnlyPlace)
+      this.#wait(
+        successor.service,
+        successor.id,
+        refusalsOfKeepers([old.child], found.error, what),
+      );
+    return { fits: false };
   }
 
   /**

@@ -10,7 +10,7 @@
  *  R1. A ready instance is not stopped before its successor is ready. The exceptions are: updates
  *      with `order: stop-first` or `strategy: recreate`, scaling down, deletion, an update without
  *      an order whose successor only fits where the old instance is, and an instance that returns
- *      after it was replaced (R4).
+ *      after it was replaced (R4). In those updates the successor is staged first (R11).
  *  R2. An instance has at most one successor.
  *  R3. Deciding again on the result of all decisions decides nothing.
  *  R4. When an instance returns after it was replaced, it stops if its successor is ready or has
@@ -41,6 +41,7 @@ import {
 } from './records.ts';
 import { organiseForUsers } from './self-organisation.ts';
 import { type ReconcileContext, ServicePlan } from './service-plan.ts';
+import { advanceStaging, placeInstance } from './staging.ts';
 import {
   adoptSameProgram,
   failureOf,
@@ -77,6 +78,7 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   if (isForEachPlace(plan.spec)) matchPlaces(plan);
   else matchCount(plan);
   updateOutdated(plan);
+  advanceStaging(plan);
   placeWaiting(plan);
   organiseForUsers(plan);
   return plan.decisions;
@@ -125,10 +127,11 @@ function markLost(plan: ServicePlan): void {
     }
     if (instance.lost && !silent && link.session !== null) regainReturned(plan, instance);
   }
-  // The instance that it was to replace is still here, so it needs another successor.
+  // The instance that it was to replace still counts, so it needs another successor.
   for (const [oldId, successor] of plan.successors) {
     const old = plan.find(oldId);
-    if (old && plan.isHere(old) && plan.lost.has(successor.id)) plan.dropSuccessorOf(old);
+    const isNeeded = old && (plan.isHere(old) || successor.isStaging);
+    if (old && isNeeded && plan.lost.has(successor.id)) plan.dropSuccessorOf(old);
   }
 }
 
@@ -267,45 +270,10 @@ function doesCount(plan: ServicePlan, instance: InstanceRecord): boolean {
 }
 
 function placeWaiting(plan: ServicePlan): void {
-  const { state } = plan.context;
-  const service = plan.service.key;
   for (const instance of plan.kept) {
-    const { addition, avoid, child, id, replaces, target } = instance;
+    const { child, id } = instance;
     if (child !== null || plan.stopped.has(id) || plan.unplaced.has(id)) continue;
     if (!plan.mayPlaceMore) return;
-    const place = plan.placeOf(instance);
-    const request = { service, instance: id, replaces, target, avoid, place, addition };
-    const found = plan.context.findPlace(state.specOf(instance), request);
-    if (found)
-      plan.decisions.push({ do: 'place', instance: id, child: found.child, seen: found.facts });
-    else if (plan.mayPlaceMore) stopOldToFit(plan, instance);
+    placeInstance(plan, instance);
   }
-}
-
-/** R1: for example a fixed host port on the only node, or a node without room for both. */
-function stopOldToFit(plan: ServicePlan, successor: InstanceRecord): void {
-  const old = successor.replaces === null ? undefined : plan.find(successor.replaces);
-  if (!old || old.generation === successor.generation || plan.lost.has(old.id)) return;
-  const { order } = plan.context.state.specOf(successor).update;
-  if (order !== undefined || !plan.context.fitsInPlaceOf(successor, old)) return;
-  if (isPlaceBeingFreed(plan, successor)) return;
-  const others = plan.kept.filter(
-    (one) => one.id !== old.id && one.child !== null && plan.isHere(one) && doesCount(plan, one),
-  );
-  const isServing = (one: InstanceRecord) => plan.isReady(one) && plan.mayReport(one);
-  if (others.length === 0) plan.stop(old, 'updating');
-  // Its clients can use another instance, so it may lose its address first. If the others still
-  // start, or their children are not connected, it waits for them.
-  else if (others.some(isServing) || !plan.isReady(old)) plan.withdraw(old, 'updating');
-}
-
-/** Whether the successor will fit in the place of another instance that is stopping already. */
-function isPlaceBeingFreed(plan: ServicePlan, successor: InstanceRecord): boolean {
-  const { fitsInPlaceOf, state } = plan.context;
-  return state.instancesAlike(plan.service.key).some(
-    (one) =>
-      one.leaving !== null &&
-      !(one.leaving === 'idle' && plan.hasPresentVersion(one)) && // it may wait long for its users
-      fitsInPlaceOf(successor, one),
-  );
 }

@@ -65,6 +65,8 @@ export interface ServiceRecord {
   restartedAt?: number | undefined;
   /** For a service of the parent: the key of the service that it replaces here. */
   replaces?: string | undefined;
+  /** For a service of the parent: its instances are staged until the parent activates it. */
+  isStaging?: true | undefined;
   /** For a service of the parent: see `SentAssignment.allowedCopies`. */
   allowedCopies?: number | undefined;
   /** Places whose instance an update has stopped first. They keep their part of the quota. */
@@ -171,6 +173,8 @@ export interface InstanceRecord {
   readonly createdAtMs: number;
   /** The instance that this one replaces. */
   readonly replaces: string | null;
+  /** It starts only after the instance that it replaces has stopped (staging.ts). */
+  isStaging?: true | undefined;
   target: MigrationTarget | null;
   /** The child that the instance moves away from, and must not be placed on. */
   avoid: string | null;

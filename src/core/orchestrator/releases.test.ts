@@ -164,8 +164,8 @@ describe('an update that works', () => {
 test('recreate starts no new instance before the old ones are gone', () => {
   const release = new Release();
   release.apply({ env: { VERSION: '2' }, update: { strategy: 'recreate' } });
-  expect(NODES.flatMap((node) => release.site.on(node))).toEqual([]);
-  expect(release.ids).toEqual(['web-1', 'web-2']);
+  release.site.stage(...NODES);
+  expect(NODES.flatMap((node) => release.site.activeOn(node))).toEqual([]);
   release.run(1_000);
   expect(release.ids).toEqual(['web-3', 'web-4']);
 });

@@ -4,6 +4,7 @@
  */
 import { must } from '../base/assert.ts';
 import { idPrefixOf } from '../base/namespaces.ts';
+import type { PlacementFacts } from '../model/decisions.ts';
 import type { Feature } from '../model/features.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { hasState } from '../model/volume.ts';
@@ -38,8 +39,15 @@ export interface ReconcileContext {
   readonly tryPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
   /** Whether the service gets no place yet: the policy module or a ranking has to score. */
   readonly isAwaitingScores: () => boolean;
-  /** Whether the successor would fit if the old instance were stopped. */
-  readonly fitsInPlaceOf: (successor: InstanceRecord, old: InstanceRecord) => boolean;
+  /**
+   * Whether the successor fits on the child of `old` once `old` has stopped. With `isOnlyPlace`,
+   * the queue keeps the reason why it does not.
+   */
+  readonly tryPlaceOf: (
+    successor: InstanceRecord,
+    old: InstanceRecord,
+    isOnlyPlace: boolean,
+  ) => { readonly fits: boolean; readonly facts?: PlacementFacts | undefined };
   /** Why the instance is not ready, for a person to read. */
   readonly problemOf: (instance: InstanceRecord) => string;
   /** Where a service needs an instance that has one for each place. */
@@ -141,7 +149,10 @@ export class ServicePlan {
 
   /** Whether the old instance of an update ends before the new one starts. */
   get isStopFirst(): boolean {
-    return this.spec.update.order === 'stop-first' || hasState(this.spec);
+    const { order, strategy } = this.spec.update;
+    // A canary starts beside the old instances, unless it needs their data.
+    const isOrdered = order === 'stop-first' && !this.isCanaryWaiting;
+    return isOrdered || strategy === 'recreate' || hasState(this.spec);
   }
 
   /** Whether the update waits for the user after its first new instance. */
@@ -272,10 +283,15 @@ export class ServicePlan {
       place,
       addition,
     };
-    const found = this.context.findPlace(must(specs.get(generation), 'spec'), request);
+    const isUpdate =
+      replaces !== null && this.isHere(replaces) && replaces.generation !== generation;
+    const isStaging = this.service.isStaging || (isUpdate && this.isStopFirst) || undefined;
+    // The next round places a staging instance, perhaps in the place of the old one.
+    const spec = must(specs.get(generation), 'spec');
+    const found = isStaging ? null : this.context.findPlace(spec, request);
     if (!found && this.context.isAwaitingScores()) return;
     const numbers = { number, generation, replaces: replaces?.id ?? null };
-    this.#decideCreation(request, found, numbers, isLive);
+    this.#decideCreation(request, found, numbers, { isLive, isStaging });
     if (replaces) this.replacedNow.add(replaces.id);
     this.created += 1;
   }
@@ -296,7 +312,7 @@ export class ServicePlan {
     request: PlacementRequest,
     found: PlacementResult | null,
     numbers: Pick<Extract<Decision, { do: 'create' }>, 'number' | 'generation' | 'replaces'>,
-    isLive?: true,
+    { isLive, isStaging }: Pick<Extract<Decision, { do: 'create' }>, 'isLive' | 'isStaging'> = {},
   ): void {
     const { addition, avoid, instance: id, place, service, target } = request;
     const { child = null, facts: seen } = found ?? {};
@@ -313,6 +329,7 @@ export class ServicePlan {
       place,
       addition,
       isLive,
+      isStaging,
       child,
       seen,
     });

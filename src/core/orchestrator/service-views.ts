@@ -120,7 +120,9 @@ function phaseOf(
   const current = instances.filter((instance) => instance.leaving === null);
   const waiting = states.find((one) => one.state === 'REQUESTED' && one.reason !== '');
   const failed = states.find((one) => one.state === 'FAILED');
-  const starting = states.find((one) => one.state === 'STARTING' && one.reason !== '');
+  const starting = states.find(
+    (one, at) => (one.state === 'STARTING' || instances[at]?.isStaging) && one.reason !== '',
+  );
   const present = must(service.specs.get(service.generation), 'present spec');
   const isEverywhere = isForEachPlace(present);
   if (present.selfOrganising && wanted === 0 && current.length === 0)

@@ -45,13 +45,15 @@ test.each<[string, ClientRequest]>([
   const home = homeOf(site, 'db');
   site.pass(11_000, ...NODES);
   site.request(service('db', ['/srv/db'], { image: 'b' }));
+  site.stage(home);
   site.obey(...NODES);
   site.obey(...NODES);
   site.pass(11_000, ...NODES);
   const before = site.on(home);
   expect(site.request(request)).toMatchObject({ ok: true });
+  site.stage(home);
   site.pass(5_000, ...NODES);
-  expect(NODES.flatMap((name) => site.on(name))).toEqual([]);
+  expect(NODES.flatMap((name) => site.activeOn(name))).toEqual([]);
   site.obey(...NODES);
   expect(childrenOf(site)).toEqual([home]);
   expect(site.on(home)).not.toEqual(before);

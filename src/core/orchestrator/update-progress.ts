@@ -148,9 +148,16 @@ function stopReasonOf(plan: ServicePlan, old: InstanceRecord): StopReason {
 
 /** With `recreate`, no new instance starts while an old one is still there. */
 export function isRecreating(plan: ServicePlan): boolean {
-  if (plan.spec.update.strategy !== 'recreate') return false;
-  const all = plan.context.state.instancesOf(plan.service.key);
-  return all.some((one) => one.generation !== plan.service.generation && plan.mayReport(one));
+  return recreatedInstances(plan).length > 0;
+}
+
+/** The old instances that `recreate` stops together. Clusters recreate their own instances. */
+export function recreatedInstances(plan: ServicePlan): readonly InstanceRecord[] {
+  if (plan.spec.update.strategy !== 'recreate') return [];
+  return plan.context.state
+    .instancesOf(plan.service.key)
+    .filter((one) => !plan.hasPresentVersion(one) && plan.mayReport(one))
+    .filter((one) => !one.isStaging && !isOfCluster(plan, one));
 }
 
 export function updateOutdated(plan: ServicePlan): void {
@@ -161,7 +168,7 @@ export function updateOutdated(plan: ServicePlan): void {
     one.replaces !== null && plan.find(one.replaces) ? 2 : Number(plan.isReady(one));
   const outdated = plan.kept
     .filter((one) => !plan.hasPresentVersion(one) && plan.isUpdatable(one))
-    .filter((one) => !isInLiveMove(plan, one))
+    .filter((one) => !one.isStaging && !isInLiveMove(plan, one))
     .toSorted((a, b) => turnOf(a) - turnOf(b));
   if (outdated.length === 0) return;
   let slots = slotsOf(plan);
@@ -172,8 +179,7 @@ export function updateOutdated(plan: ServicePlan): void {
       slots -= 1;
       continue;
     }
-    const isWaiting = instance.child === null && !plan.isCanaryWaiting;
-    if (isWaiting || spec.update.strategy === 'recreate') {
+    if (instance.child === null && !plan.isCanaryWaiting) {
       plan.stop(instance, 'updating'); // a new one is created for the place that is free then
       slots -= 1;
       continue;
@@ -183,11 +189,10 @@ export function updateOutdated(plan: ServicePlan): void {
     const keepsSuccessor =
       successor !== undefined && (plan.hasPresentVersion(successor) || plan.isCanaryWaiting);
     if (successor && !keepsSuccessor) plan.withdraw(successor, 'surplus');
-    if (keepsSuccessor || plan.replacedNow.has(instance.id) || slots <= 0) continue;
+    if (keepsSuccessor || plan.replacedNow.has(instance.id)) continue;
+    if (slots <= 0 && spec.update.strategy !== 'recreate') continue;
     if (!plan.mayPlaceMore) return;
-    // A canary always starts beside the old instances.
-    if (plan.isStopFirst && !plan.isCanaryWaiting) plan.stop(instance, 'updating');
-    else plan.create(instance, { generation: service.generation });
+    plan.create(instance, { generation: service.generation });
     slots -= 1;
   }
 }
@@ -212,5 +217,13 @@ function slotsOf(plan: ServicePlan): number {
   const present = plan.kept.filter((one) => plan.hasPresentVersion(one) && plan.isUpdatable(one));
   if (plan.isCanaryWaiting) return 1 - present.length - plan.created;
   const underWay = present.filter((one) => !plan.isProven(one)).length;
-  return plan.spec.update.maxParallel - underWay - plan.created;
+  // The place of a staging instance of an earlier update is empty once its predecessor stops.
+  const { length: gaps } = plan.kept.filter(
+    (one) =>
+      one.isStaging &&
+      !plan.hasPresentVersion(one) &&
+      plan.isUpdatable(one) &&
+      !plan.isSuccessor(one),
+  );
+  return plan.spec.update.maxParallel - underWay - gaps - plan.created;
 }

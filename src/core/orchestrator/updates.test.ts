@@ -72,8 +72,10 @@ describe('an update whose new instance has room only where the old one is', () =
   test('stops the old one first: a fixed host port on the only node', () => {
     const site = running(1, port);
     site.request(web({ replicas: 1, ...port, env: { VERSION: '2' } }));
+    expect(site.activeOn('n1')).toEqual(['web-1']);
+    site.stage('n1');
+    expect(site.activeOn('n1')).toEqual([]);
     site.obey('n1');
-    site.pass(1_000, 'n1');
     site.obey('n1');
     expect(site.states()).toEqual({ 'web-2': 'RUNNING' });
   });
@@ -107,8 +109,9 @@ describe('an update whose new instance has room only where the old one is', () =
   ])('leaves the other instances alone while one of the last update %s', (_, isPlaced) => {
     const site = running(2, port, 'n1', 'n2');
     site.request(web({ ...port, env: { VERSION: '2' } }));
+    site.stage('n1', 'n2');
     const free = must(
-      ['n1', 'n2'].find((node) => site.on(node).length === 0),
+      ['n1', 'n2'].find((node) => site.activeOn(node).length === 0),
       'a free node',
     );
     if (isPlaced) site.report(free, [], ['web-1', 'web-2']);
@@ -123,17 +126,20 @@ describe('an update whose new instance has room only where the old one is', () =
   test('waits while the other instance cannot be reached', () => {
     const site = running(2, port, 'n1', 'n2');
     site.request(web({ ...port, env: { VERSION: '2' } }));
-    const updated = site.on('n1').length === 0 ? 'n1' : 'n2';
+    site.stage('n1', 'n2');
+    const updated = site.activeOn('n1').length === 0 ? 'n1' : 'n2';
     const other = updated === 'n1' ? 'n2' : 'n1';
     site.report(updated, [], ['web-1', 'web-2']);
     site.obey(updated);
     site.pass(9_500, 'n1', 'n2');
     site.step({ type: 'childLinkClosed', child: updated });
     site.pass(2_000, other);
-    expect(site.on(other)).toHaveLength(1);
+    site.stage(other);
+    expect(site.activeOn(other)).toHaveLength(1);
     site.hello(updated, [reportOf('web-3', 'RUNNING')]);
     site.pass(10_500, 'n1', 'n2');
-    expect(site.on(other)).toEqual([]);
+    site.stage(other);
+    expect(site.activeOn(other)).toEqual([]);
   });
 
   test('waits where the service says start-first, and where the new one would not fit even alone', () => {
@@ -169,6 +175,7 @@ describe('an update whose new instance has room only where the old one is', () =
       site.obey('site');
       site.request(web({ replicas: 1, ...port, env: { VERSION: '2' } }));
       site.report('site', [reportOf('web-2', 'REFUSED', kept ? reason : `${NO_ROOM}: ${reason}`)]);
+      site.stage('site');
       site.pass(500, 'site');
       expect(site.on('site').includes('web-1')).toBe(kept);
     }
@@ -179,6 +186,7 @@ describe('an update whose new instance has room only where the old one is', () =
     site.node('n1');
     site.request(web({ replicas: 1, resources: { cpu: 0.8 } }));
     site.request(web({ replicas: 1, resources: { cpu: 0.9 } }));
+    site.stage('n1');
     expect(site.on('n1')).toEqual(['web-2']);
   });
 });

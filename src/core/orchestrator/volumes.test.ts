@@ -34,10 +34,14 @@ test('an update ends the old instance before the new one starts on the same node
   const site = siteWith();
   const [home] = homeOf(site);
   site.request(db({ env: { VERSION: '2' } }));
-  expect(site.on(home)).toEqual([]);
+  site.pass(5_000, ...NODES); // the new one still downloads
+  expect(site.activeOn(home)).toEqual(['db-1']);
+  site.stage(home);
   site.pass(5_000, ...NODES); // the old one still stops
-  expect(places(site)).toEqual({ 'db-1': home });
+  expect(NODES.flatMap((name) => site.activeOn(name))).toEqual([]);
   site.obey(...NODES);
+  expect(site.activeOn(home)).toEqual(['db-2']);
+  expect(site.core.state.volumes.size).toBe(1);
   expect(places(site)).toEqual({ 'db-2': home });
 });
 
@@ -54,6 +58,7 @@ test('a lost node is waited for', () => {
   site.pass(5_000, ...others);
   expect(places(site)).toEqual({ 'db-1': home });
   site.hello(home, [reportOf('db-1', 'RUNNING')]);
+  site.stage(home);
   site.obey(home);
   site.pass(1_000, ...NODES);
   expect(places(site)).toEqual({ 'db-2': home });
@@ -63,9 +68,11 @@ test('a node that is lost during an update is waited for, too', () => {
   const site = siteWith();
   const [home, others] = homeOf(site);
   site.request(db({ env: { VERSION: '2' } }));
+  site.stage(home);
   site.pass(120_000, ...others);
   site.hello(home);
   site.pass(1_000, ...NODES);
+  expect(site.activeOn(home)).toEqual(['db-2']);
   expect(places(site)).toEqual({ 'db-2': home });
 });
 
@@ -97,6 +104,7 @@ test('each instance has a node of its own, and an update keeps the last data in 
   site.obey(...NODES);
   const [home] = homeOf(site);
   site.request(db({ env: { VERSION: '2' } }));
+  site.stage(home);
   site.obey(...NODES);
   expect(Object.values(places(site))).toEqual([home]);
   site.request({ type: 'scaleService', name: 'db', replicas: 3 });

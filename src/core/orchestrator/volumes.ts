@@ -14,6 +14,7 @@ import type { RefusalView } from '../model/views.ts';
 import { hasState, volumeNamesOf, volumeOwner } from '../model/volume.ts';
 import { OWN_NODES } from './places.ts';
 import type { InstanceRecord, VolumeSet } from './records.ts';
+import { replacedInstances } from './staging.ts';
 import type { OrchestratorState } from './state.ts';
 
 const FOLDERS_MAX = limits.mounts * limits.variants;
@@ -80,6 +81,21 @@ export function ownerOf(
   return volumeOwner(id, must(state.services.get(service), `service ${service}`).service);
 }
 
+/**
+ * Whether a staging instance will get the volumes of its predecessor at `child`. It has no volumes
+ * of its own until the predecessor is gone.
+ */
+export function inheritsVolumes(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  child = instance.child,
+): boolean {
+  if (!instance.isStaging) return false;
+  return replacedInstances(state, instance).some(
+    (old) => old.child !== null && old.child === (child ?? old.child) && hasVolumes(state, old),
+  );
+}
+
 /** The instances with volumes of the same owner, also those that are stopping. */
 function instancesOfOwner(
   state: OrchestratorState,
@@ -88,7 +104,8 @@ function instancesOfOwner(
   const owner = ownerOf(state, asked);
   return state
     .instancesAlike(asked.service)
-    .filter((one) => hasVolumes(state, one) && ownerOf(state, one) === owner);
+    .filter((one) => hasVolumes(state, one) && ownerOf(state, one) === owner)
+    .filter((one) => !inheritsVolumes(state, one));
 }
 
 /** Notes that an instance was assigned to its child, which creates the volumes that are missing. */
@@ -125,6 +142,7 @@ export function leaveVolumes(
   isRefused: boolean,
 ): void {
   if (instance.child === null || !hasVolumes(state, instance)) return;
+  if (inheritsVolumes(state, instance)) return;
   const set = state.volumes.findAt(ownerOf(state, instance), instance.child);
   if (!set) return;
   if (isRefused && !set.isUsed) state.volumes.remove(set);
@@ -273,6 +291,7 @@ export function assertVolumes(state: OrchestratorState): void {
     const { child, id } = instance;
     if (state.children.get(child ?? '')?.record.kind !== 'node' || !hasVolumes(state, instance))
       continue;
+    if (inheritsVolumes(state, instance)) continue;
     const owner = ownerOf(state, instance);
     const key = `${owner} ${child}`;
     assert(!users.has(key), `S6: ${users.get(key)} and ${id} have the same volumes on ${child}`);

@@ -285,7 +285,7 @@ export class TestOrchestrator {
       .findLast((report) => report.id === id);
   }
 
-  /** Every node does what it was told: what is wanted runs, what is not is gone. */
+  /** Every node does what it was told: what is wanted is staged or runs, the rest is gone. */
   obey(...names: readonly string[]): void {
     for (const name of names) {
       const wanted = [...(this.told.get(name)?.keys() ?? [])];
@@ -295,10 +295,28 @@ export class TestOrchestrator {
       ];
       this.report(
         name,
-        wanted.map((id) => reportOf(id, 'RUNNING')),
+        wanted.map((id) =>
+          this.told.get(name)?.get(id)?.isStaging ? stagedReportOf(id) : reportOf(id, 'RUNNING'),
+        ),
         known.filter((id) => !wanted.includes(id)),
       );
     }
+  }
+
+  /** These children report their staging instances as staged, and nothing else. */
+  stage(...names: readonly string[]): void {
+    for (const name of names) {
+      const staging = [...(this.told.get(name)?.values() ?? [])].filter((one) => one.isStaging);
+      this.report(
+        name,
+        staging.map(({ id }) => stagedReportOf(id)),
+      );
+    }
+  }
+
+  /** The instances that the child may run: its assignments without those that are staging. */
+  activeOn(name: string): string[] {
+    return this.on(name).filter((id) => !this.told.get(name)?.get(id)?.isStaging);
   }
 
   /** Time passes in half seconds, while these nodes let themselves be heard. */
@@ -351,6 +369,10 @@ export function summary(
 
 export function reportOf(id: string, state: InstanceState, reason = ''): InstanceReport {
   return { id, state, reason, node: '', endpoints: [], restarts: 0, sinceMs: 0, exitCode: null };
+}
+
+function stagedReportOf(id: string): InstanceReport {
+  return { ...reportOf(id, 'SCHEDULED_NODE'), isStaged: true };
 }
 
 export function web(more: Record<string, unknown> = {}, name = 'web'): ClientRequest {

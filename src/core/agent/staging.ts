@@ -1,0 +1,62 @@
+/**
+ * Stages an instance: downloads what it needs while the instance that it replaces keeps running
+ * (ADR 0048).
+ *
+ * Holds E9: a staging instance does not start until its parent activates it.
+ */
+import type { AgentInput } from './contract.ts';
+import type { InstanceOnNode } from './instance-on-node.ts';
+import type { LifecycleComponents } from './lifecycle.ts';
+import { restartPauseMs } from './restart.ts';
+
+export class InstanceStaging {
+  readonly #components: LifecycleComponents;
+
+  constructor(components: LifecycleComponents) {
+    this.#components = components;
+  }
+
+  /** Whether the instance must not start now. A start also waits for a running download. */
+  holdsBack({ assignment, runtimeAssignment, stage }: InstanceOnNode): boolean {
+    return runtimeAssignment === null && (assignment.isStaging === true || stage?.isDone === false);
+  }
+
+  beginWhenDue(instance: InstanceOnNode, nowMs: number): void {
+    if (instance.stage !== null || instance.isPaused(nowMs)) return;
+    const { assignment, report } = instance;
+    instance.stage = { assignment, isDone: false };
+    const restarts = report.restarts + (instance.state === 'FAILED' ? 1 : 0);
+    instance.setState('SCHEDULED_NODE', nowMs, { reason: report.reason || DOWNLOADING, restarts });
+    this.#components.emit({ type: 'stageInstance', assignment });
+  }
+
+  /** When a failed download is tried again. */
+  nextAttemptMs({ isSuspended, nextStartAtMs, stage }: InstanceOnNode): number {
+    return stage === null && !isSuspended ? nextStartAtMs : Number.POSITIVE_INFINITY;
+  }
+
+  finished(
+    { assignment, failure, id }: Extract<AgentInput, { type: 'instanceStaged' }>,
+    nowMs: number,
+  ): void {
+    const { desired, instances, random } = this.#components;
+    const instance = instances.get(id);
+    if (instance?.stage?.assignment !== assignment) return;
+    instance.stage = failure === null ? { assignment, isDone: true } : null;
+    if (failure === null) {
+      instance.failures = 0;
+      instance.setState('SCHEDULED_NODE', nowMs, { reason: STAGED, restarts: 0, isStaged: true });
+    } else if (failure.cause === 'node') desired.refuse(instance, failure.reason);
+    else {
+      instance.failures += 1;
+      instance.pauseMs = restartPauseMs(instance.failures, assignment.spec.restart, random);
+      instance.nextStartAtMs = nowMs + instance.pauseMs;
+      // Only FAILED counts towards a rollback, which a bad link must not cause.
+      const state = failure.cause === 'link' ? 'SCHEDULED_NODE' : 'FAILED';
+      instance.setState(state, nowMs, { reason: failure.reason });
+    }
+  }
+}
+
+const DOWNLOADING = 'downloading while the old instance keeps running';
+const STAGED = 'staged; starts when the old instance has stopped';
