@@ -50,7 +50,7 @@ export async function askProvider<Answer>(
 }
 
 async function send(url: string, form: Readonly<Record<string, string>> | undefined) {
-  const request = (url.startsWith('https:') ? httpsRequest : httpRequest)(url, {
+  const request = (new URL(url).protocol === 'https:' ? httpsRequest : httpRequest)(url, {
     method: form ? 'POST' : 'GET',
     headers: {
       accept: 'application/json',

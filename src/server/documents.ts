@@ -1,14 +1,15 @@
 /** Reads and writes text files in the data directory of a node. Only the node can read them. */
+
 import * as z from 'zod/mini';
-import { ADDRESS_PATTERN } from '../core/base/addresses.ts';
 import { boundedString } from '../core/base/length-checks.ts';
 import { limits } from '../core/base/limits.ts';
+import { SERVER_ADDRESS_FORM } from '../core/base/urls.ts';
 import type { Store } from '../ports/store.ts';
 
 /** A file of its own, because the parent may send new URLs at any time. */
 const PARENT_URLS = 'parent-urls.json';
 const parentUrlsSchema = z.array(
-  boundedString(limits.addressLength).check(z.regex(ADDRESS_PATTERN)),
+  boundedString(limits.addressLength).check(z.regex(SERVER_ADDRESS_FORM)),
 );
 
 /**

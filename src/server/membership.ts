@@ -2,6 +2,7 @@
  * The membership of a node or a cluster with its parent: joining, the certificate and its renewal,
  * the uplink, and streams.
  */
+
 import { randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import * as z from 'zod/mini';
@@ -12,6 +13,7 @@ import { makeKey } from '../adapters/tls/certificate-request.ts';
 import { type ChildIdentity, dialOptions } from '../adapters/tls/dial.ts';
 import { checkNotExpired, validityOf } from '../adapters/tls/fingerprint.ts';
 import { Addresses } from '../core/base/addresses.ts';
+import { isServerAddress } from '../core/base/urls.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ChildKind } from '../core/model/membership.ts';
 import type { Validity } from '../core/model/renewal.ts';
@@ -175,13 +177,13 @@ export async function openMembership(
   const { store, clock, logger } = components;
   const replicas = new Addresses({
     configured: new URL(parent.url).origin,
-    learned: (await readParentUrls(store)).filter(isUsable),
+    learned: (await readParentUrls(store)).filter(isServerAddress),
     random: systemRandom,
   });
   const identity = await RenewedIdentity.open(components, replicas);
   let writing = Promise.resolve();
   const onOrchestrators = (urls: readonly string[]) => {
-    if (!replicas.update(urls.filter(isUsable))) return;
+    if (!replicas.update(urls.filter(isServerAddress))) return;
     writing = writing
       .then(() => writeParentUrls(store, replicas.all))
       .catch((error) =>
@@ -298,11 +300,6 @@ class RenewedIdentity {
     logger.info({ validUntil }, 'certificate renewed');
     return validity;
   }
-}
-
-/** The schema checks the form of a URL, but not whether its host is valid. */
-function isUsable(url: string): boolean {
-  return URL.canParse(url);
 }
 
 /** Returns the first success. If there is none, rejects with the first failure. */

@@ -8,8 +8,8 @@ import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { WebSocket } from 'ws';
-import { ADDRESS_PATTERN } from '../../core/base/addresses.ts';
 import { limits } from '../../core/base/limits.ts';
+import { isServerAddress } from '../../core/base/urls.ts';
 import { CodedError, ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { LEADER_HEADER } from '../../core/model/leadership.ts';
 import { streamOf } from './web-socket-stream.ts';
@@ -111,7 +111,7 @@ function codeOf(text: string): ErrorCode | null {
 function leaderIn({ headers }: IncomingMessage): string | null {
   const leader = headers[LEADER_HEADER];
   if (typeof leader !== 'string' || leader.length > limits.addressLength) return null;
-  return ADDRESS_PATTERN.test(leader) && URL.canParse(leader) ? leader : null;
+  return isServerAddress(leader) ? leader : null;
 }
 
 /** The TLS alerts for a refused client certificate (RFC 8446, section 6.2). */

@@ -10,6 +10,7 @@
  *      none can be wrong.
  *  W3. A decoded message shares no memory with the socket that it came from.
  */
+
 import * as z from 'zod/mini';
 import { unreachable } from '../../core/base/assert.ts';
 import { ByteReader } from '../../core/base/byte-reader.ts';
@@ -17,6 +18,7 @@ import { ByteWriter, INTEGER_BYTES_MAX } from '../../core/base/byte-writer.ts';
 import { isName } from '../../core/base/ids.ts';
 import { boundedString, maxItems } from '../../core/base/length-checks.ts';
 import { limits } from '../../core/base/limits.ts';
+import { SERVER_ADDRESS_FORM } from '../../core/base/urls.ts';
 import { REPLICA_ROLES } from '../../core/model/replicas.ts';
 import {
   decodeMembership,
@@ -63,7 +65,7 @@ const membershipSchema = z
     z.strictObject({
       id: z.string().check(z.refine(isReplicaId)),
       name: z.string().check(z.refine(isName)),
-      url: boundedString(300).check(z.regex(/^https:\/\/[^\s/]+$/)),
+      url: boundedString(300).check(z.regex(SERVER_ADDRESS_FORM)),
       role: z.enum(REPLICA_ROLES),
     }),
   )

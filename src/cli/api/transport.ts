@@ -15,11 +15,12 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
-import { ADDRESS_PATTERN, Addresses } from '../../core/base/addresses.ts';
+import { Addresses } from '../../core/base/addresses.ts';
 import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits.ts';
 import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
 import { Prng, type Random } from '../../core/base/prng.ts';
+import { isServerAddress } from '../../core/base/urls.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import { REPLICAS_HEADER } from '../../core/model/leadership.ts';
 import { type ClusterPath, routeInCluster } from '../context/cluster-path.ts';
@@ -391,10 +392,5 @@ function idempotencyHeader(isRead: boolean): Readonly<Record<string, string>> {
 }
 
 function isServer(text: string | null): text is string {
-  return (
-    text !== null &&
-    text.length <= limits.addressLength &&
-    ADDRESS_PATTERN.test(text) &&
-    URL.canParse(text)
-  );
+  return text !== null && text.length <= limits.addressLength && isServerAddress(text);
 }

@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ADDRESS_PATTERN, Addresses } from './addresses.ts';
+import { Addresses } from './addresses.ts';
 import { limits } from './limits.ts';
 import { Prng, type Random } from './prng.ts';
+import { isServerAddress } from './urls.ts';
 
 const CONFIGURED = 'https://configured:7443';
 const three = ['https://a:1', 'https://b:1', 'https://c:1'];
@@ -142,7 +143,7 @@ describe('the next address', () => {
 });
 
 it.each(['https://h:1', 'https://[::1]:7443', 'https://10.0.0.1'])('%s is an address', (text) => {
-  expect(ADDRESS_PATTERN.test(text)).toBe(true);
+  expect(isServerAddress(text)).toBe(true);
 });
 
 it.each([
@@ -155,5 +156,5 @@ it.each([
   'https://h\r\nx: y',
   '',
 ])('%j is not an address', (text) => {
-  expect(ADDRESS_PATTERN.test(text)).toBe(false);
+  expect(isServerAddress(text)).toBe(false);
 });

@@ -18,8 +18,6 @@
 import { limits } from './limits.ts';
 import { pick, type Random } from './prng.ts';
 
-export const ADDRESS_PATTERN = /^https:\/\/[^\s/?#@]+$/;
-
 /** The longest delay between two addresses of one round. */
 const IN_ROUND_MS = 50;
 /**

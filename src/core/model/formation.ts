@@ -4,9 +4,9 @@
  * its nodes. Each change has a higher number, and a node obeys the highest number that it has seen.
  */
 import * as z from 'zod/mini';
-import { ADDRESS_PATTERN } from '../base/addresses.ts';
 import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
+import { SERVER_ADDRESS_FORM } from '../base/urls.ts';
 import { tolerant } from './compatibility.ts';
 import { labelsSchema } from './labels.ts';
 import { LEADERSHIP_MODES } from './replicas.ts';
@@ -29,7 +29,7 @@ const memberSchema = z.strictObject({
 });
 export type FormationMember = z.output<typeof memberSchema>;
 
-const urlSchema = boundedString(limits.addressLength).check(z.regex(ADDRESS_PATTERN));
+const urlSchema = boundedString(limits.addressLength).check(z.regex(SERVER_ADDRESS_FORM));
 
 /** Where members join the cluster. */
 const meetingPointSchema = z.strictObject({

@@ -9,9 +9,11 @@
  * A replica of the orchestrator uses /v1/replicas/join and /v1/replicas/renew, and gets two
  * certificates. Both sides ignore unknown fields, because the other side may be newer.
  */
+
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
+import { isServerAddress } from '../base/urls.ts';
 import { CHILD_KINDS } from './membership.ts';
 import { LEADERSHIP_MODES, REPLICA_ROLES } from './replicas.ts';
 import { nameSchema } from './service.ts';
@@ -57,7 +59,7 @@ export const joinResponseSchema = z.object({
 export type JoinResponse = z.output<typeof joinResponseSchema>;
 
 const replicaUrl = boundedString(512).check(
-  z.regex(/^https:\/\/[^\s/]+$/, 'an address such as https://host:7443'),
+  z.refine(isServerAddress, 'an address such as https://host:7443'),
 );
 const serverNames = z.array(boundedString(253)).check(maxItems(limits.certificateNames));
 

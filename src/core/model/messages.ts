@@ -15,10 +15,10 @@
  */
 
 import * as z from 'zod/mini';
-import { ADDRESS_PATTERN } from '../base/addresses.ts';
 import { ID_PATTERN } from '../base/ids.ts';
 import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
+import { SERVER_ADDRESS_FORM } from '../base/urls.ts';
 import { accessOrdersSchema } from './access.ts';
 import { tolerant } from './compatibility.ts';
 import { formationReportSchema, formationSchema } from './formation.ts';
@@ -313,7 +313,7 @@ export const desiredSchema = z.strictObject({
    */
   orchestrators: z.optional(
     z
-      .array(boundedString(limits.addressLength).check(z.regex(ADDRESS_PATTERN)))
+      .array(boundedString(limits.addressLength).check(z.regex(SERVER_ADDRESS_FORM)))
       .check(z.minLength(1), maxItems(limits.orchestratorAddresses)),
   ),
 });

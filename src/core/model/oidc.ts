@@ -1,14 +1,20 @@
 /** What the orchestrator and the command line have to know of an OpenID Connect provider. */
+
 import * as z from 'zod/mini';
 import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';
+import { hasLogin, parseUrl } from '../base/urls.ts';
 
 /** Without TLS, others on the network could replace the keys or read the tokens. */
-const PROVIDER_URL_PATTERN =
-  /^(?:https:\/\/[\w.:[\]-]+|http:\/\/(?:127\.0\.0\.1|localhost|\[::1\])(?::\d+)?)(?:\/[!-~]*)?$/;
+function isProviderUrl(text: string): boolean {
+  const url = parseUrl(text);
+  if (url === null || hasLogin(url)) return false;
+  const isLoopback = ['127.0.0.1', 'localhost', '[::1]'].includes(url.hostname);
+  return url.protocol === 'https:' || (url.protocol === 'http:' && isLoopback);
+}
 
 export const providerUrlSchema = boundedString(limits.addressLength).check(
-  z.regex(PROVIDER_URL_PATTERN, 'an https:// address'),
+  z.refine(isProviderUrl, 'an https:// address'),
 );
 
 /** The answer of `GET /v1/login`. */

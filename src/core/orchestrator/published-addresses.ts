@@ -3,8 +3,10 @@
  * reports those of its replicas and of the clusters below it, as long as it publishes a port of its
  * parent.
  */
+
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits.ts';
+import { parseUrl } from '../base/urls.ts';
 import type { PublishedAddress } from '../model/publish.ts';
 import type { OrchestratorContext } from './context.ts';
 
@@ -51,5 +53,5 @@ export class PublishedAddresses {
 
 /** `url`: `https://host:7443` or `https://[::1]:7443`. */
 function hostOf(url: string): string {
-  return url.replace(/^https:\/\/\[?|\]?(:\d+)?\/?$/g, '');
+  return (parseUrl(url)?.hostname ?? url).replace(/^\[|\]$/g, '');
 }

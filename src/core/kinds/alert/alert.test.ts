@@ -221,6 +221,7 @@ test.each([
   [{ metric: 'silent', for: '2d' }, 'spec.for'],
   [{ metric: 'silent', select: 'site in hq' }, 'spec.select: "site in hq" at character 1'],
   [{ metric: 'silent', webhook: 'ftp://example.org' }, 'spec.webhook: expected an address'],
+  [{ metric: 'silent', webhook: 'http://127.0.0.1\\@example.org/a' }, 'spec.webhook: expected'],
   [{ metric: 'silent', webhook: 'https://example.org/...' }, 'spec.webhook: is not complete'],
 ])('a manifest with %j', (spec, problem) => {
   const manifest = {

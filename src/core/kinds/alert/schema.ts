@@ -8,7 +8,7 @@ import { percentSchema, quantity } from '../../model/fields.ts';
 import { labelsSchema } from '../../model/labels.ts';
 import { USED_RESOURCES } from '../../model/node-use.ts';
 import { API_VERSION, nameSchema } from '../../model/service.ts';
-import { HIDDEN_PATH, WEBHOOK_PATTERN } from './webhook.ts';
+import { HIDDEN_PATH, isWebhookAddress } from './webhook.ts';
 
 export const ALERT_METRICS = [...USED_RESOURCES, 'silent'] as const;
 
@@ -21,7 +21,7 @@ const windowSchema = quantity(
 );
 
 const webhookSchema = boundedString(limits.addressLength).check(
-  z.regex(WEBHOOK_PATTERN, 'expected an address such as https://example.org/alerts'),
+  z.refine(isWebhookAddress, 'expected an address such as https://example.org/alerts'),
   z.refine(
     (address) => !address.endsWith(HIDDEN_PATH),
     'is not complete, because tendril never shows the path of a webhook; write the whole address',

@@ -1,0 +1,49 @@
+/**
+ * Parses the URLs that Tendril validates, shows or connects to (ADR 0049). It uses the WHATWG
+ * parser, as Node's HTTP clients do, so the host that is checked is the host that is called.
+ */
+
+export interface ParsedUrl {
+  /** Such as `https:`. */
+  readonly protocol: string;
+  readonly username: string;
+  readonly password: string;
+  /** An IPv6 address has brackets. */
+  readonly hostname: string;
+  /** The protocol, the host and any port but the default. */
+  readonly origin: string;
+  readonly pathname: string;
+  readonly search: string;
+  readonly hash: string;
+}
+
+/** Node and browsers both have this pure class, but the core is compiled without their types. */
+declare const URL: new (text: string) => ParsedUrl;
+
+/** The parser would drop or reinterpret these, so a reader would see a different host. */
+const MISLEADING = /[\s\\\p{Cc}]/u;
+
+/** Null unless `text` is an absolute URL that begins with `scheme://host` or `scheme://user@`. */
+export function parseUrl(text: string): ParsedUrl | null {
+  if (MISLEADING.test(text) || !/^[a-z]+:\/\/[^/]/i.test(text)) return null;
+  try {
+    return new URL(text);
+  } catch {
+    return null;
+  }
+}
+
+export function hasLogin({ password, username }: ParsedUrl): boolean {
+  return username !== '' || password !== '';
+}
+
+/**
+ * The outline of a server's address. Messages between nodes check only this, so that one replica
+ * with an invalid host does not make them unreadable.
+ */
+export const SERVER_ADDRESS_FORM = /^https:\/\/[^\s/\\?#@]+$/;
+
+/** Whether `text` is `https://HOST` or `https://HOST:PORT`, so that a path can be appended. */
+export function isServerAddress(text: string): boolean {
+  return SERVER_ADDRESS_FORM.test(text) && parseUrl(text) !== null;
+}
