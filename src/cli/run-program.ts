@@ -1,7 +1,9 @@
 /** Chooses the runtime for the words of `tendril run`. */
+
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename, extname, resolve } from 'node:path';
+import type { UploadGuard } from './contents/upload-guard.ts';
 import { HintedError } from './hinted-error.ts';
 import type { Shell } from './shell.ts';
 
@@ -11,14 +13,19 @@ export type RunProgram =
   | { readonly runtime: 'wasm'; readonly module: string; readonly args: string[] };
 
 /** A local `.mjs` or `.wasm` file is a module. All else is a command of the node. */
-export async function programOf({ cwd }: Pick<Shell, 'cwd'>, words: string[]): Promise<RunProgram> {
+export async function programOf(
+  { cwd }: Pick<Shell, 'cwd'>,
+  guard: UploadGuard,
+  words: string[],
+): Promise<RunProgram> {
   const [first = '', ...args] = words;
   const path = resolve(cwd, first);
   if (extname(path) === '.wasm' && !existsSync(path))
     throw new HintedError('not_found', `file ${first}`, [], 'A module is a file on this machine.');
   const extension = existsSync(path) ? extname(path) : '';
   if (extension === '.wasm') return { runtime: 'wasm', module: basename(path), args };
-  if (extension === '.mjs')
-    return { runtime: 'javascript', script: await readFile(path, 'utf8'), args };
-  return { runtime: 'process', command: words };
+  if (extension !== '.mjs') return { runtime: 'process', command: words };
+  const script = await readFile(await guard.admitArgument(first), 'utf8');
+  guard.refuseTokens(first, script);
+  return { runtime: 'javascript', script, args };
 }

@@ -47,7 +47,9 @@ export function register(program: Command, shell: Shell): void {
       const resources = manifests.map((manifest) => manifest.resource);
       const files = flags.dryRun ? [] : manifests.flatMap(({ contentsPath }) => contentsPath ?? []);
       const apply = () => applyAll(client, resources, flags.dryRun === true);
-      const results = await (files.length > 0 ? sendFiles(client, shell, files, apply) : apply());
+      const results = await (files.length > 0
+        ? sendFiles(client, shell, called, files, apply)
+        : apply());
       report(shell, results, flags);
       refuse(results, manifests);
       if (!flags.wait || flags.dryRun) return;
@@ -75,12 +77,16 @@ export function register(program: Command, shell: Shell): void {
 async function sendFiles<T>(
   { blobs }: ApiClient,
   shell: Shell,
+  called: Command,
   paths: readonly string[],
   apply: () => Promise<T>,
 ): Promise<T> {
   const { sendContents } = await import('../contents/send.ts');
   const { originsOf } = await import('../contents/sources.ts');
-  return sendContents(blobs, shell, (await Promise.all(paths.map(originsOf))).flat(), apply);
+  const { UploadGuard } = await import('../contents/upload-guard.ts');
+  const guard = await UploadGuard.open(shell, called.optsWithGlobals());
+  const origins = await Promise.all(paths.map((path) => originsOf(guard, path)));
+  return sendContents(blobs, shell, origins.flat(), apply);
 }
 
 function report(

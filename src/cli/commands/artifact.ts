@@ -1,4 +1,5 @@
 /** `tendril artifact put | get | list | share | rm` */
+
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { must } from '../../core/base/assert.ts';
@@ -11,6 +12,7 @@ import { withClient } from '../connect.ts';
 import { fetchContents } from '../contents/fetch.ts';
 import { sendContents } from '../contents/send.ts';
 import { originsOf } from '../contents/sources.ts';
+import { UploadGuard } from '../contents/upload-guard.ts';
 import { describeSharing, fullNameIn } from '../namespaces.ts';
 import { addExamples, addOutputOption } from '../options.ts';
 import type { Shell } from '../shell.ts';
@@ -40,7 +42,8 @@ function registerPut(group: Command, shell: Shell): void {
       withClient(shell, called, async (client) => {
         const { blobs } = client;
         const name = fullNameIn(client, 'artifact', written);
-        const origins = await originsOf(resolve(shell.cwd, path));
+        const guard = await UploadGuard.open(shell, called.optsWithGlobals());
+        const origins = await originsOf(guard, path);
         const { blob } = must(origins.at(-1), 'a blob');
         const spec = { ...blob, sharedWith: await sharedWithOf(client, name) };
         const { effect } = await sendContents(blobs, shell, origins, () => blobs.name(name, spec));

@@ -1,11 +1,13 @@
 /** `tendril cp INSTANCE:PATH PATH` and `tendril cp PATH INSTANCE:PATH` */
+
 import { realpath } from 'node:fs/promises';
-import { basename, posix, resolve } from 'node:path';
+import { basename, posix } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { readTar, writeTar } from '../../formats/tar.ts';
 import { DebugClient } from '../api/debug-client.ts';
 import type { ApiTransport } from '../api/transport.ts';
 import { withTransport } from '../connect.ts';
+import { UploadGuard } from '../contents/upload-guard.ts';
 import { copyFailure } from '../copy/copy-failure.ts';
 import { pack } from '../copy/pack.ts';
 import { targetOf, unpack } from '../copy/unpack.ts';
@@ -39,7 +41,15 @@ export function register(program: Command, shell: Shell): void {
         download(shell, transport, from, destination),
       );
     if (to && !from)
-      return withTransport(shell, called, (transport) => upload(shell, transport, source, to));
+      return withTransport(shell, called, async (transport) =>
+        upload(
+          shell,
+          transport,
+          await UploadGuard.open(shell, called.optsWithGlobals()),
+          source,
+          to,
+        ),
+      );
     throw new InvalidArgumentError('exactly one of the two paths has to be NAME:PATH');
   });
 }
@@ -69,10 +79,11 @@ async function download(
 async function upload(
   shell: Shell,
   transport: ApiTransport,
+  guard: UploadGuard,
   written: string,
   { name, path }: RemotePath,
 ): Promise<void> {
-  const source = await realpath(resolve(shell.cwd, written)).catch((error: unknown) => {
+  const source = await realpath(await guard.admitArgument(written)).catch((error: unknown) => {
     throw copyFailure(error, written);
   });
   // As with cp, `site/.` means the contents of the folder.
@@ -81,7 +92,7 @@ async function upload(
   const session = await DebugClient.open(transport, name, 'upload', query);
   let localFailure: unknown;
   const opened = (chosenName = ownName): void => {
-    session.sendInput(writeTar(pack(source, chosenName, skipped(shell)))).catch((error) => {
+    session.sendInput(writeTar(pack(guard, source, chosenName, skipped(shell)))).catch((error) => {
       localFailure = copyFailure(error, written);
       session.close();
     });

@@ -1,4 +1,5 @@
 /** `tendril object set | get | list | share | rm | snapshot | restore` */
+
 import { resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
@@ -11,6 +12,7 @@ import { withClient } from '../connect.ts';
 import { fetchContents, filesOf } from '../contents/fetch.ts';
 import { sendContents } from '../contents/send.ts';
 import { folderOrigin, originsOf } from '../contents/sources.ts';
+import { UploadGuard } from '../contents/upload-guard.ts';
 import { describeSharing, fullNameIn } from '../namespaces.ts';
 import { addExamples, addOutputOption, wholeNumber } from '../options.ts';
 import { formatAge } from '../output/age.ts';
@@ -57,7 +59,8 @@ function registerSet(group: Command, shell: Shell): void {
     ) =>
       withClient(shell, called, async ({ blobs, objects, transport }) => {
         const key = fullKey(written, transport.namespace);
-        const origins = await originsOf(resolve(shell.cwd, path));
+        const guard = await UploadGuard.open(shell, called.optsWithGlobals());
+        const origins = await originsOf(guard, path);
         const [{ blob } = { blob: null }] = origins;
         if (!blob || blob.folder || origins.length > 1)
           throw new CodedError('invalid_request', `${path} is a folder, and an object is one file`);

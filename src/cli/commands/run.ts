@@ -1,4 +1,5 @@
 /** `tendril run -- COMMAND` */
+
 import { basename } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { toName } from '../../core/base/ids.ts';
@@ -6,6 +7,7 @@ import { fullId } from '../../core/base/namespaces.ts';
 import { COVERAGES } from '../../core/model/service.ts';
 import { chooseNamespace, withClient } from '../connect.ts';
 import { filesToSend, type SentFile, withRunFiles } from '../contents/run-files.ts';
+import { UploadGuard } from '../contents/upload-guard.ts';
 import { addExamples, durationOption, selectorOption, wholeNumber } from '../options.ts';
 import { newRunId, setOption } from '../run-options.ts';
 import { endAs, showRun } from '../run-output.ts';
@@ -54,12 +56,13 @@ export function register(program: Command, shell: Shell): void {
     const name = toName(basename(words[0] ?? '')) || 'run';
     const id = fullId(newRunId(name), await chooseNamespace(shell, called));
     const { detach, on: select, with: named = [], ...rules } = flags;
-    const chosen = await programOf(shell, words);
+    const guard = await UploadGuard.open(shell, called.optsWithGlobals());
+    const chosen = await programOf(shell, guard, words);
     const spec = { ...chosen, select, ...rules };
     try {
       await withClient(shell, called, async (client) => {
         const files = filesOf(shell, chosen, words, named);
-        await withRunFiles(client, shell, files, (artifacts) =>
+        await withRunFiles(client, shell, guard, files, (artifacts) =>
           client.runs.submit([{ id, name, spec: { ...spec, artifacts } }]),
         );
         if (detach) shell.stdout.write(`${id}\n`);

@@ -33,7 +33,7 @@ const FOLDERS: Readonly<Record<ContentsSection, string>> = {
 };
 
 /** The names in the absolute path, without `.` and `..`. A browser has no `node:path`. */
-function partsOfPath(folder: string, path: string): string[] {
+export function partsOfPath(folder: string, path: string): string[] {
   const parts: string[] = [];
   for (const part of (path.startsWith('/') ? path : `${folder}/${path}`).split('/'))
     if (part === '..') parts.pop();

@@ -24,6 +24,8 @@ describe('fields', () => {
     ['command: npm start "a b"', { command: ['npm', 'start', 'a b'] }],
     ['command: [sh, -c, "a && b"]', { command: ['sh', '-c', 'a && b'] }],
     ['entrypoint: /start.sh\nworking_dir: /app', { entrypoint: ['/start.sh'], workingDir: '/app' }],
+    ['working_dir: ""', { workingDir: undefined }],
+    ['volumes: ["/srv/a/../b:/app/../c"]', { mounts: [{ source: '/srv/b', target: '/c' }] }],
     ['entrypoint: []\ncommand:', { entrypoint: [], command: undefined }],
     ['environment: [A=b=c, TOKEN, NONE]', { env: { A: 'b=c', TOKEN: 's3cret' } }],
     ['environment: { A: 1, TOKEN: , C: true }', { env: { A: '1', TOKEN: 's3cret', C: 'true' } }],

@@ -46,7 +46,8 @@ export function draftOf(
   const command = commandOf(service.command, place.at('command'));
   const entrypoint = commandOf(service.entrypoint, place.at('entrypoint'));
   const storage = storageOf(service.volumes, place.at('volumes'), { ...context, declared });
-  const { image, platform, user, working_dir: workingDir } = service;
+  const { image, platform, user } = service;
+  const workingDir = service.working_dir || undefined;
   const architecture = platform?.replace(/^linux\//, '');
   const configs = contents.usesOf('configs', service.configs, place);
   const spec = {

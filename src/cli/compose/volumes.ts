@@ -3,6 +3,7 @@
 import { toName } from '../../core/base/ids.ts';
 import { writableFoldersOf } from '../../core/model/host-folders.ts';
 import { escapeTemplates } from '../../core/model/templates.ts';
+import { partsOfPath } from './contents.ts';
 import { type MemoryFolder, memoryFolderOf } from './host-access.ts';
 import type { Place } from './place.ts';
 import type { ComposeService, LongVolume } from './schema.ts';
@@ -54,7 +55,8 @@ export function storageOf(
       at.refuse(long.problem);
       continue;
     }
-    const { read_only: readOnly, source, target, type } = long;
+    const { read_only: readOnly, source, type } = long;
+    const target = withoutParents(long.target);
     noteDroppedOptions(long, at);
     const text = isSentAlong(long) ? context.files.get(long.source) : undefined;
     if (type === 'tmpfs') storage.tmpfs.push(memoryFolderOf(target, long.tmpfs?.size, at));
@@ -148,8 +150,15 @@ function longForm(volume: string | LongVolume): LongVolume | { readonly problem:
   };
 }
 
+/** Docker resolves `..` in an absolute path by its text. A spec must not contain it. */
+function withoutParents(path: string): string {
+  return path.startsWith('/') && path.includes('..')
+    ? `/${partsOfPath('/', path).join('/')}`
+    : path;
+}
+
 function onNode(source: string, place: Place, { absolutePathOf }: VolumeContext): string {
-  if (source.startsWith('/')) return source;
+  if (source.startsWith('/')) return withoutParents(source);
   const path = absolutePathOf(source);
   if (path === null) {
     place.refuse(`${source} is a local path: write an absolute path, or use tendril apply -f`);

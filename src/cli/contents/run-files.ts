@@ -1,4 +1,5 @@
 /** Sends local files along with a command (`tendril run`). */
+
 import { existsSync } from 'node:fs';
 import { isAbsolute, normalize, resolve } from 'node:path';
 import { must } from '../../core/base/assert.ts';
@@ -9,6 +10,7 @@ import { newRunId } from '../run-options.ts';
 import type { Shell } from '../shell.ts';
 import { sendContents } from './send.ts';
 import { originsOf } from './sources.ts';
+import type { UploadGuard } from './upload-guard.ts';
 
 /**
  * The relative paths in the command that exist here, and the ones that the user names. As in a
@@ -42,6 +44,7 @@ export interface SentFile {
 export async function withRunFiles<T>(
   client: ApiClient,
   shell: Shell,
+  guard: UploadGuard,
   files: readonly SentFile[],
   submit: (artifacts: { readonly name: string; readonly path: string }[]) => Promise<T>,
 ): Promise<T> {
@@ -49,7 +52,7 @@ export async function withRunFiles<T>(
   try {
     for (const { path, source } of files) {
       const name = fullNameIn(client, 'artifact', newRunId('sent'));
-      const origins = await originsOf(resolve(shell.cwd, source));
+      const origins = await originsOf(guard, source);
       const { blob } = must(origins.at(-1), 'a blob');
       await sendContents(client.blobs, shell, origins, () => client.blobs.name(name, blob));
       artifacts.push({ name, path });

@@ -17,6 +17,7 @@ import { buffer } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ArchiveContents, archiveOf } from '../../../test/rig/archives.ts';
 import { readTar, writeTar } from '../../formats/tar.ts';
+import { UploadGuard } from '../contents/upload-guard.ts';
 import { pack } from './pack.ts';
 import { unpack } from './unpack.ts';
 
@@ -43,7 +44,13 @@ test.each(['gnu', 'pax', 'ustar'])(
     writeFileSync(at('from/empty'), '');
     linkSync(at('from/empty'), at('from/same'));
     await receive(spawn('tar', ['-c', `--format=${format}`, '-C', folder, './from']).stdout);
-    const input = await buffer(writeTar(pack(at('copy'), 'back', () => undefined)));
+    const guard = await UploadGuard.open({
+      cwd: folder,
+      home: folder,
+      env: {},
+      stderr: process.stderr,
+    });
+    const input = await buffer(writeTar(pack(guard, at('copy'), 'back', () => undefined)));
     execFileSync('tar', ['-x', '-C', folder], { input });
     execFileSync('diff', ['-r', at('from'), at('back')]);
     expect(statSync(at(`${deep.replace('from', 'back')}run`)).mode & 0o100).toBe(0o100);

@@ -15,7 +15,8 @@ export async function manifestsOf(
   paths: readonly string[],
 ): Promise<Manifest[]> {
   const namespace = await chooseNamespace(shell, command);
-  const manifests = await readManifests(shell, paths, namespace);
+  const { token } = command.optsWithGlobals<{ readonly token?: string }>();
+  const manifests = await readManifests(shell, paths, { namespace, token });
   if (command.optsWithGlobals().namespace === undefined) return manifests;
   const problems = manifests.flatMap(({ file, line, resource: { kind, metadata } }) => {
     const own = namespaceOf(metadata.name);

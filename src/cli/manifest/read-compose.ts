@@ -69,9 +69,12 @@ function inOrder(
 
 /** The variables of the user count more than those in `.env` beside the file. */
 async function readVariables(
-  { files, variables: env }: ManifestSource,
+  { files, text: compose, variables }: ManifestSource,
   place: Place,
 ): Promise<Variables> {
+  const { TENDRIL_TOKEN: token, ...env } = variables;
+  if (token && compose.includes('TENDRIL_TOKEN'))
+    place.note('your TENDRIL_TOKEN is hidden from Compose files; give the service its own token');
   const text = await readText(files, { path: '.env', place, need: 'ifPresent' });
   try {
     return { ...parseEnvFile(text ?? '', env), ...env };

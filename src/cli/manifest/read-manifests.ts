@@ -1,4 +1,5 @@
 /** Reads the files of `-f`: a file, the files of a directory, or `-` for standard input. */
+
 import { open, readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Readable } from 'node:stream';
@@ -7,6 +8,7 @@ import { formatBytes } from '../../core/base/quantity.ts';
 import { ok, refused } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { hashOf } from '../contents/sources.ts';
+import { UploadGuard } from '../contents/upload-guard.ts';
 import { printable, type Shell } from '../shell.ts';
 import { formatDetail } from '../texts/error-details.ts';
 import type { LocalFiles, ManifestSource } from './manifest-source.ts';
@@ -18,27 +20,36 @@ const MANIFEST_FILE = /\.(ya?ml|json)$/i;
 
 /**
  * Throws `invalid_manifest` with the errors of all files, or `too_large`. What has no effect in a
- * Compose file is written to `stderr`.
+ * Compose file is written to `stderr`. Throws `invalid_request` if the `UploadGuard` refuses.
  */
 export async function readManifests(
   shell: ManifestShell,
   paths: readonly string[],
-  namespace?: string,
+  options: { readonly namespace?: string; readonly token?: string | undefined } = {},
 ): Promise<Manifest[]> {
-  return parseManifests(
-    await readSources(shell, paths),
+  const guard = await UploadGuard.open(shell, options);
+  const manifests = await parseManifests(
+    await readSources(shell, guard, paths),
     (note) => shell.stderr.write(`note: ${printable(formatDetail(note))}\n`),
-    namespace,
+    options.namespace,
   );
+  // Checking the result covers every way in: variables, env files, secrets and scripts.
+  for (const { file, resource } of manifests)
+    guard.refuseTokens(
+      `${resource.kind} ${resource.metadata.name} in ${file}`,
+      JSON.stringify(resource),
+    );
+  return manifests;
 }
 
 async function readSources(
   shell: ManifestShell,
+  guard: UploadGuard,
   paths: readonly string[],
 ): Promise<ManifestSource[]> {
   const sources: ManifestSource[] = [];
   const add = (name: string, directory: string, bytes: Buffer) => {
-    const files = filesIn(directory, shell.home);
+    const files = filesIn(directory, shell.home, guard);
     sources.push({ name, text: decode(name, bytes), files, variables: shell.env });
   };
   for (const path of paths) {
@@ -48,13 +59,15 @@ async function readSources(
     }
     for (const name of await filesAt(shell.cwd, path)) {
       const absolute = resolve(shell.cwd, name);
+      if (name === path) await guard.admitArgument(basename(absolute), dirname(absolute));
+      else await guard.admitFrom(dirname(absolute), absolute);
       add(name, dirname(absolute), await readFileBounded(absolute, name, limits.manifestBytes));
     }
   }
   return sources;
 }
 
-function filesIn(directory: string, home: string): LocalFiles {
+function filesIn(directory: string, home: string, guard: UploadGuard): LocalFiles {
   return {
     absolutePathOf: (path) =>
       path.startsWith('~') ? join(home, path.slice(1)) : resolve(directory, path),
@@ -62,16 +75,17 @@ function filesIn(directory: string, home: string): LocalFiles {
       const found = await stat(resolve(directory, path)).catch(() => null);
       return found && (found.isFile() ? 'file' : 'other');
     },
-    hash(written) {
-      const path = resolve(directory, written);
+    async hash(written) {
+      const path = await guard.admitFrom(directory, written);
       return hashOf(path).then(
         (blob) => ok({ ...blob, path }),
         (error: unknown) => refused(unreadable(written, error).details[0]?.message ?? ''),
       );
     },
     async readText(path, maxBytes) {
+      const absolute = await guard.admitFrom(directory, path);
       try {
-        return ok(decode(path, await readFileBounded(resolve(directory, path), path, maxBytes)));
+        return ok(decode(path, await readFileBounded(absolute, path, maxBytes)));
       } catch (error) {
         if (!(error instanceof CodedError)) throw error;
         return refused(error.details[0]?.message ?? error.message);
