@@ -198,6 +198,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/scale.ts'),
   },
   {
+    name: 'volume',
+    group: 'Change:',
+    summary: 'give up the data of a missing volume',
+    load: () => import('./commands/volume.ts'),
+  },
+  {
     name: 'migrate',
     group: 'Change:',
     summary: 'move an instance to another node or cluster',

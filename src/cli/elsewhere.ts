@@ -51,7 +51,6 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   plan: PREVIEW,
   validate: PREVIEW,
   secret: 'tendril apply -f FILE, with kind: Secret (docs/secrets.md)',
-  volume: 'tendril get volumes; services declare them in spec.volumes (docs/volumes.md)',
   // change
   stop: STOP,
   kill: STOP,

@@ -18,10 +18,8 @@ import { Agent, type AgentInit } from '../core/agent/agent.ts';
 import type { AgentEffect, AgentInput } from '../core/agent/contract.ts';
 import type { StoredAssignments } from '../core/agent/stored-assignments.ts';
 import { unreachable } from '../core/base/assert.ts';
-import { CodedError } from '../core/model/errors.ts';
 import type { LabelChanges } from '../core/model/labels.ts';
 import type { RuntimeName } from '../core/model/service.ts';
-import { volumeOwner } from '../core/model/volume.ts';
 import type { Runtime } from '../ports/runtime.ts';
 import type { AgentDriverComponents } from './agent-driver-components.ts';
 import { ArtifactLoader } from './artifact-loader.ts';
@@ -37,6 +35,7 @@ import { NodeDevices } from './node-devices.ts';
 import { NodeLabels } from './node-labels.ts';
 import { NodeReadings } from './node-readings.ts';
 import { NodeRuntimes } from './node-runtimes.ts';
+import { NodeVolumes } from './node-volumes.ts';
 import { ObjectSockets } from './object-sockets.ts';
 import { OutputReader } from './output-reader.ts';
 import { ParentLink } from './parent-link.ts';
@@ -75,6 +74,7 @@ export class AgentDriver {
   readonly #networks: InstanceNetworks;
   readonly #objects: ObjectSockets;
   readonly #devices: NodeDevices;
+  readonly volumes: NodeVolumes;
   readonly #inputs = new InputQueue<AgentInput>((input) => {
     for (const effect of this.core.step(this.#components.clock.nowMs(), input))
       this.#perform(effect);
@@ -116,6 +116,7 @@ export class AgentDriver {
     this.#labels = new NodeLabels({ store, retries: this.#retries }, init);
     this.#networks = this.#createNetworks();
     this.#devices = this.#createDevices();
+    this.volumes = this.#createVolumes();
     const complete = assignmentCompleter(this.#labels, this.#secrets, (assignment) => ({
       ...this.#networks.variablesOf(assignment.id),
       ...this.#devices.variablesOf(assignment),
@@ -168,6 +169,7 @@ export class AgentDriver {
     await this.tasks.start();
     await this.#devices.release((id) => !this.core.runtimeOf(id) && !this.tasks.isRunning(id));
     await this.#contents.restore();
+    await this.volumes.refresh(); // a hello without them would report them as missing
     this.#parentLink.open();
   }
 
@@ -195,14 +197,12 @@ export class AgentDriver {
     ]);
   }
 
-  /** Rejects with `conflict` while an instance has it. `owner`: see `volumeOwner`. */
-  async removeVolume(owner: string, name: string): Promise<void> {
-    const user = this.core.assignments.find(
-      ({ id, service, spec }) =>
-        volumeOwner(id, service) === owner && spec.volumes.some((volume) => volume.name === name),
-    );
-    if (user) throw new CodedError('conflict', `volume ${owner}/${name} is used by ${user.id}`);
-    await this.#components.volumes.remove(owner, name);
+  #createVolumes(): NodeVolumes {
+    return new NodeVolumes({
+      folders: this.#components.volumes,
+      assignments: () => this.core.assignments,
+      changed: (reports) => this.#handle({ type: 'volumesChanged', reports }),
+    });
   }
 
   #createNetworks(): InstanceNetworks {
@@ -225,11 +225,11 @@ export class AgentDriver {
   }
 
   #createRunner(output: OutputReader, address: () => string): InstanceRunner {
-    const { clock, hostPorts, logger, removedOutputs, volumes } = this.#components;
+    const { clock, hostPorts, logger, removedOutputs } = this.#components;
     return new InstanceRunner({
       networks: this.#networks,
       objects: this.#objects,
-      volumes,
+      volumes: this.volumes,
       devices: this.#devices,
       isParentConnected: () => this.parentConnected,
       artifacts: this.artifacts,
@@ -317,6 +317,7 @@ export class AgentDriver {
     const freeBytes = this.#file.isDiskFull ? 0 : meter.freeDiskBytes();
     this.#handle({ type: 'diskMeasured', freeBytes });
     if (this.core.isDiskFull) this.tasks.diskFull();
+    void this.volumes.refresh();
   }
 
   #perform(effect: AgentEffect): void {

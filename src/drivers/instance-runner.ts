@@ -44,7 +44,7 @@ export interface InstanceRunnerComponents {
   readonly networks: Pick<InstanceNetworks, 'exited' | 'open' | 'remove'>;
   readonly artifacts: Pick<ArtifactLoader, 'place'>;
   readonly objects: Pick<ObjectSockets, 'prepare' | 'remove'>;
-  readonly volumes: Pick<VolumeFolders, 'place'>;
+  readonly volumes: Pick<VolumeFolders, 'place' | 'markUsed'>;
   readonly devices: Pick<NodeDevices, 'claim' | 'release'>;
   readonly isParentConnected: () => boolean;
 }
@@ -100,7 +100,8 @@ export class InstanceRunner {
       // Without a parent, no other node can take over. So this one waits for the device.
       const isNodeUnable =
         code === 'device_missing' ? isParentConnected() : NODE_UNABLE.includes(code);
-      return { type: 'instanceStartFailed', id, reason, isNodeUnable };
+      const isVolumeMissing = code === 'volume_missing';
+      return { type: 'instanceStartFailed', id, reason, isNodeUnable, isVolumeMissing };
     } finally {
       starts.finish(id); // before the outcome is handled, which may start it again
     }
@@ -201,6 +202,7 @@ export class InstanceRunner {
     const onWarning = (text: string) => warnings.push(text);
     const runtime = this.#components.runtimes.get(spec.runtime);
     const endpoints = await runtime.start({ ...request, onProgress, onWarning });
+    if (spec.volumes.length > 0) await this.#components.volumes.markUsed(declared);
     return { endpoints, warning: warnings.join('; ') || undefined };
   }
 

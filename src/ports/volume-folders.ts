@@ -1,5 +1,6 @@
 /** The folders in which a node keeps volumes (docs/volumes.md). */
 import type { Assignment } from '../core/model/messages.ts';
+import type { VolumeReport } from '../core/model/volume-ids.ts';
 
 export interface PlacedVolume {
   /** Relative to the working folder of a process; absolute in a container. */
@@ -9,8 +10,15 @@ export interface PlacedVolume {
 }
 
 export interface VolumeFolders {
-  /** The volumes of an instance. A new one is empty, and any of its users can write to it. */
+  /**
+   * The volumes of an instance. A new one is empty, and any of its users can write to it. Rejects
+   * with `volume_missing`, and creates nothing, if a volume that has been used is not there.
+   */
   place(assignment: Assignment): Promise<readonly PlacedVolume[]>;
+  /** Remembers, durably, that the instance has started with its volumes. Never rejects. */
+  markUsed(assignment: Assignment): Promise<void>;
+  /** The volumes that have been used here or have data here, sorted by name. Never rejects. */
+  list(): Promise<readonly VolumeReport[]>;
   /** Deletes a volume with its data. `owner`: see `volumeOwner`. */
   remove(owner: string, name: string): Promise<void>;
 }

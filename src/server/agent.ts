@@ -156,7 +156,7 @@ export async function startAgent(
     readLogs: (id, query) => logs.read(id, query),
     readBlob: (blob, from) => driver.artifacts.read(blob, from),
     fetchBlob: (blob) => driver.artifacts.fetch(blob),
-    removeVolume: (owner, name) => driver.removeVolume(owner, name),
+    removeVolume: (owner, name) => driver.volumes.remove(owner, name),
     serveTunnel: (socket, head) =>
       connections.serve(socket, head, {
         serveDebug: (request) => void debug().then((one) => one.serve(request)),
@@ -230,7 +230,7 @@ async function createDriver(
       parent: link,
       openArtifacts,
       objects: objectSupport({ clock, logger, request }, machine),
-      volumes: new FileVolumeFolders(join(directory, 'volumes')),
+      volumes: new FileVolumeFolders((path) => new FileStore(path), directory),
       devices: new OsDevices(profile.devices ?? []),
       tasks: taskSupport({ clock, images, logger, request }, settings),
       contents: {

@@ -13,6 +13,7 @@ import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { FileStore } from '../../src/adapters/file-store/store.ts';
 import { Listeners } from '../../src/adapters/native/listeners.ts';
 import { FileVolumeFolders } from '../../src/adapters/native/volume-folders.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
@@ -528,7 +529,10 @@ export function runtimeConformance(
     itCan('useVolumes', 'execute')(
       'R15: keeps a volume for the next instance, also while it runs on after a restart',
       async () => {
-        const folders = new FileVolumeFolders(`${node.directory}.volumes`);
+        const folders = new FileVolumeFolders(
+          (path) => new FileStore(path),
+          `${node.directory}.data`,
+        );
         const path = name === 'container' ? '/var/data' : 'var/data';
         const program = { ...fixture.programs.tick(), volumes: [{ name: 'data', path }] };
         const spec = serviceSpecSchema.parse(program);
@@ -541,7 +545,7 @@ export function runtimeConformance(
           expect((await node.execute(request, script)).lines.at(-1)).toBe(id);
           await node.runtime.remove(id);
         }
-        const log = join(`${node.directory}.volumes`, 'sample/data/log');
+        const log = join(`${node.directory}.data`, 'volumes/sample/data/log');
         expect(await readFile(log, 'utf8')).toBe('db-1\ndb-2\n');
         await folders.remove('sample', 'data');
         await expect(readFile(log)).rejects.toMatchObject({ code: 'ENOENT' });

@@ -41,6 +41,12 @@ test('after the documented restore, all children run the services of the backup'
           }),
         30_000,
       );
+    const applyC = () =>
+      deployment.apply('root', 'c', {
+        replicas: 'per-node',
+        command: ['sh', '-c', 'printf x >> data/starts; exec sleep 1000000'],
+        volumes: [{ name: 'data', path: 'data' }],
+      });
     await apply('a');
     await apply('b');
     await runsOnly('a', 'b');
@@ -48,7 +54,7 @@ test('after the documented restore, all children run the services of the backup'
     const restoreEvents = async () =>
       (await deployment.api('root').events()).filter(({ message }) => /a copy/.test(message));
     expect(await restoreEvents()).toEqual([]);
-    await apply('c');
+    await applyC();
     await runsOnly('a', 'b', 'c');
     const late = await deployment.addNode('late', 'root');
     const kept = ulm.instances().filter(({ instance }) => instance.startsWith('a-'));
@@ -64,7 +70,20 @@ test('after the documented restore, all children run the services of the backup'
     expect(ulm.instances()).toEqual(kept);
     expect(await restoreEvents()).toMatchObject([{ level: 'warning' }]);
 
-    await apply('c');
+    await deployment.until(
+      'the root lists the volumes of c as unknown',
+      async () => {
+        const volumes = await deployment.api('root').volumes();
+        return volumes.filter(({ problem }) => problem === 'unknown').length === 2;
+      },
+      15_000,
+    );
+    await applyC();
+    await deployment.until(
+      'c starts a second time with its data',
+      () => readFileSync(join(ulm.directory, 'volumes/c.1/data/starts'), 'utf8') === 'xx',
+      15_000,
+    );
     for (const { id } of await deployment.running('root', 'c', 2))
       expect(Number(id.slice('c-'.length))).toBeGreaterThan(100_000);
 

@@ -63,7 +63,10 @@ const fixture = (): RuntimeFixture => ({
     missing: () => null,
   },
   create: (directory, nodeUid) =>
-    createJavaScriptRuntime({ clock }, { directory, nodeUid, volumes: `${directory}.volumes` }),
+    createJavaScriptRuntime(
+      { clock },
+      { directory, nodeUid, volumes: `${directory}.data/volumes` },
+    ),
   leftovers: (directory, nodeUid, id) => leftovers('javascript', directory, nodeUid, id),
 });
 

@@ -88,7 +88,7 @@ runtimeConformance('wasm', () => ({
   programs,
   create: (directory, nodeUid) =>
     withModules(
-      createWasmRuntime({ clock }, { directory, nodeUid, volumes: `${directory}.volumes` }),
+      createWasmRuntime({ clock }, { directory, nodeUid, volumes: `${directory}.data/volumes` }),
       directory,
     ),
   leftovers: (directory, nodeUid, id) => leftovers('wasm', directory, nodeUid, id),

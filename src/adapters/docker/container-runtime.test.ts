@@ -8,6 +8,7 @@ import { runtimeConformance } from '../../../test/conformance/runtime.ts';
 import { type DockerRig, startDockerRig } from '../../../test/rig/docker.ts';
 import { Network } from '../../../test/rig/network.ts';
 import { serviceSpecSchema } from '../../core/model/service.ts';
+import { FileStore } from '../file-store/store.ts';
 import { FileVolumeFolders } from '../native/volume-folders.ts';
 import { ContainerRuntime } from './container-runtime.ts';
 import { components } from './testing.ts';
@@ -29,7 +30,7 @@ test('a container whose user is not root can write to a new volume', async () =>
   try {
     const volumes = [{ name: 'data', path: '/data' }];
     const spec = serviceSpecSchema.parse({ runtime: 'container', image: IMAGE, volumes });
-    const folders = new FileVolumeFolders(directory);
+    const folders = new FileVolumeFolders((path) => new FileStore(path), directory);
     const [volume] = await folders.place({ id: 'db-1', service: 'db', spec });
     const mount = `${volume?.source}:${volume?.path}`;
     await rig.docker('run', '--rm', '-u', '1000', '-v', mount, IMAGE, 'touch', '/data/written');

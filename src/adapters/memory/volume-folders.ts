@@ -3,5 +3,7 @@ import type { VolumeFolders } from '../../ports/volume-folders.ts';
 
 export const noVolumeFolders: VolumeFolders = {
   place: async () => [],
+  markUsed: async () => undefined,
+  list: async () => [],
   remove: async () => undefined,
 };

@@ -105,7 +105,7 @@ runtimeConformance('python', () => ({
     missing: () => null,
   },
   create: (directory, nodeUid) =>
-    createPythonRuntime({ clock }, { directory, nodeUid, volumes: `${directory}.volumes` }),
+    createPythonRuntime({ clock }, { directory, nodeUid, volumes: `${directory}.data/volumes` }),
   leftovers: (directory, nodeUid, id) => leftovers('python', directory, nodeUid, id),
 }));
 

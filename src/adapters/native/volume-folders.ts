@@ -1,58 +1,189 @@
 /**
- * Keeps volumes as folders in the data directory of a node: `volumes/SERVICE/VOLUME`. The folder of
- * the service protects them: only the instance that has them can pass through it.
+ * Keeps volumes as folders in the data directory of a node: `volumes/SERVICE/VOLUME`, with the id
+ * in `VOLUME.id` beside it (ADR 0057). The folder of the service protects them: only the instance
+ * that has them can pass through it.
  */
-import { chmod, mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { randomBytes } from 'node:crypto';
+import { chmod, mkdir, open, opendir, readdir, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
+import { checkVolume, type VolumeOnDisk } from '../../core/agent/volume-check.ts';
+import { limits } from '../../core/base/limits.ts';
+import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages.ts';
-import { volumeOwner } from '../../core/model/volume.ts';
+import { VOLUME_PATTERN, volumeOwner } from '../../core/model/volume.ts';
+import {
+  describeWayOut,
+  VOLUME_ID_PATTERN,
+  type VolumeReport,
+} from '../../core/model/volume-ids.ts';
+import type { Store } from '../../ports/store.ts';
 import type { PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
 import { fileFailure, ioErrorCode } from './io-errors.ts';
 import { removeFolder } from './remove-folder.ts';
+import { type UsedVolume, UsedVolumes } from './used-volumes.ts';
 
 export class FileVolumeFolders implements VolumeFolders {
   readonly #directory: string;
-  /** One action at a time for each folder. So no instance starts while its folder is deleted. */
+  readonly #openStore: (directory: string) => Store;
+  readonly #used: UsedVolumes;
+  /** One action at a time for each volume. So no instance starts while its folder is deleted. */
   readonly #queue = new KeyedQueue();
 
-  constructor(directory: string) {
-    this.#directory = directory;
+  /** `openStore`: for durable files in a directory. `dataDirectory`: that of the node. */
+  constructor(openStore: (directory: string) => Store, dataDirectory: string) {
+    this.#directory = join(dataDirectory, 'volumes');
+    this.#openStore = openStore;
+    this.#used = new UsedVolumes(openStore(join(dataDirectory, 'documents')));
   }
 
-  async place({ id, service, spec }: Assignment): Promise<readonly PlacedVolume[]> {
-    const owner = volumeOwner(id, service);
+  async place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
+    const owner = volumeOwner(assignment.id, assignment.service);
+    // All are checked first, so that nothing is created where a disk has yet to be mounted.
+    for (const { name } of assignment.spec.volumes)
+      await this.#run(`${owner}/${name}`, (volume) => this.#isNew(volume, assignment));
     const placed: PlacedVolume[] = [];
-    for (const { name, path } of spec.volumes) {
-      const source = this.#folderOf(owner, name);
-      await this.#queue.run(source, () => this.#create(owner, source));
-      placed.push({ path, source });
+    for (const { name, path } of assignment.spec.volumes) {
+      await this.#run(`${owner}/${name}`, async (volume) => {
+        if (await this.#isNew(volume, assignment)) await this.#create(volume);
+        await chmod(this.#directory, 0o711);
+        await chmod(join(this.#directory, owner), 0o700);
+      });
+      placed.push({ path, source: join(this.#directory, owner, name) });
     }
     return placed;
   }
 
-  async remove(owner: string, name: string): Promise<void> {
-    const folder = this.#folderOf(owner, name);
+  async markUsed({ id: instance, service, spec }: Assignment): Promise<void> {
+    for (const { name } of spec.volumes)
+      await this.#run(`${volumeOwner(instance, service)}/${name}`, async (volume) => {
+        const id = await this.#readId(volume);
+        const inode = await inodeOf(join(this.#directory, volume));
+        if (id !== null && inode !== null) await this.#used.set(volume, { id, inode });
+      }).catch(() => undefined); // the disk fails; the next start marks the volume
+  }
+
+  async list(): Promise<readonly VolumeReport[]> {
+    await this.#used.save();
+    const used = await this.#used.read().catch(() => new Map<string, UsedVolume>());
+    const volumes = new Set(used.keys());
+    for (const owner of await namesIn(this.#directory))
+      for (const name of await namesIn(join(this.#directory, owner)))
+        if (VOLUME_PATTERN.test(`${owner}/${name}`)) volumes.add(`${owner}/${name}`);
+    const reports: VolumeReport[] = [];
+    for (const name of [...volumes].slice(0, limits.reportedVolumes).sort()) {
+      const report = await this.#run(name, () => this.#report(name, used.get(name))).catch(() => {
+        const id = used.get(name)?.id;
+        return id === undefined ? null : ({ name, id, state: 'missing' } as const);
+      });
+      if (report) reports.push(report);
+    }
+    return reports;
+  }
+
+  remove(owner: string, name: string): Promise<void> {
+    return this.#run(`${owner}/${name}`, async (volume) => {
+      await removeFolder(join(this.#directory, volume));
+      await this.#storeOf(volume).remove(idFileOf(volume));
+      await this.#used.set(volume, undefined);
+    });
+  }
+
+  /** `volume`: such as `db/data`. Rejects with a CodedError. */
+  async #run<T>(volume: string, action: (volume: string) => Promise<T>): Promise<T> {
     try {
-      await this.#queue.run(folder, () => removeFolder(folder));
+      return await this.#queue.run(volume, () => action(volume));
     } catch (error) {
-      throw fileFailure(error, `volume ${owner}/${name}`);
+      throw error instanceof CodedError ? error : fileFailure(error, `volume ${volume}`);
     }
   }
 
-  #folderOf(owner: string, name: string): string {
-    return join(this.#directory, owner, name);
+  /** Whether the volume has to be created. Rejects with `volume_missing`. */
+  async #isNew(volume: string, { knownVolumes = [], service }: Assignment): Promise<boolean> {
+    const name = basename(volume);
+    const used = (await this.#used.read()).get(volume);
+    const known = knownVolumes.filter((one) => one.name === name);
+    const verdict = checkVolume(await this.#inspect(volume, used), used?.id ?? null, known);
+    if (verdict.action !== 'wait') return verdict.action === 'create';
+    const problem = `volumes/${volume} in the data directory ${verdict.problem}`;
+    throw new CodedError('volume_missing', `${problem}; ${describeWayOut(service, name)}`);
   }
 
-  async #create(owner: string, folder: string): Promise<void> {
-    try {
-      await mkdir(join(this.#directory, owner), { recursive: true });
-      await chmod(this.#directory, 0o711);
-      await chmod(join(this.#directory, owner), 0o700);
-      if (await makeFolder(folder)) await chmod(folder, 0o777); // the user of a container is unknown
-    } catch (error) {
-      throw fileFailure(error, `volume ${folder}`);
+  /** Null: an unused folder without data, such as one left by a start that has failed. */
+  async #report(name: string, used: UsedVolume | undefined): Promise<VolumeReport | null> {
+    const { folder, id } = await this.#inspect(name, used);
+    if (used) {
+      const isPresent = folder === 'present' && id === used.id;
+      return { name, id: used.id, state: isPresent ? 'present' : 'missing' };
     }
+    if (folder === 'absent' || (await isEmpty(join(this.#directory, name)))) return null;
+    return { name, id: id ?? (await this.#writeId(name)), state: 'found' };
+  }
+
+  async #inspect(volume: string, used: UsedVolume | undefined): Promise<VolumeOnDisk> {
+    const path = join(this.#directory, volume);
+    const id = await this.#readId(volume);
+    const inode = await inodeOf(path);
+    if (inode === null) return { id, folder: 'absent' };
+    // A program may empty its own folder, and an operator may copy one with its data.
+    const isReplaced = used !== undefined && used.inode !== inode && (await isEmpty(path));
+    return { id, folder: isReplaced ? 'replaced' : 'present' };
+  }
+
+  async #create(volume: string): Promise<void> {
+    const folder = join(this.#directory, volume);
+    await this.#writeId(volume); // also creates the parents of the folder
+    if (await makeFolder(folder)) await chmod(folder, 0o777); // the user of a container is unknown
+    const parent = await open(dirname(folder), 'r');
+    await parent.sync().finally(() => parent.close());
+  }
+
+  async #readId(volume: string): Promise<string | null> {
+    const content = await this.#storeOf(volume).read(idFileOf(volume));
+    const id = Buffer.from(content ?? [])
+      .toString()
+      .trim();
+    return VOLUME_ID_PATTERN.test(id) ? id : null;
+  }
+
+  async #writeId(volume: string): Promise<string> {
+    const id = randomBytes(8).toString('hex');
+    await this.#storeOf(volume).write(idFileOf(volume), Buffer.from(`${id}\n`));
+    return id;
+  }
+
+  #storeOf(volume: string): Store {
+    return this.#openStore(join(this.#directory, dirname(volume)));
+  }
+}
+
+function idFileOf(volume: string): string {
+  return `${basename(volume)}.id`;
+}
+
+function namesIn(directory: string): Promise<readonly string[]> {
+  return readdir(directory).catch(() => []);
+}
+
+/** With the time of creation, because file systems reuse inode numbers. Null: it is no folder. */
+async function inodeOf(path: string): Promise<string | null> {
+  try {
+    const found = await stat(path, { bigint: true });
+    return found.isDirectory() ? `${found.ino}-${found.birthtimeNs}` : null;
+  } catch (error) {
+    if (ioErrorCode(error) !== 'ENOENT') throw error;
+    return null;
+  }
+}
+
+/** A folder that a program has closed to this user counts as filled. */
+async function isEmpty(path: string): Promise<boolean> {
+  try {
+    for await (const { name } of await opendir(path)) if (name !== 'lost+found') return false;
+    return true;
+  } catch (error) {
+    if (ioErrorCode(error) !== 'EACCES') throw error;
+    return false;
   }
 }
 

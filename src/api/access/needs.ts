@@ -72,6 +72,7 @@ const NEEDS: {
   migrateInstance: ({ instance }) => [['services.write', scopeOfInstance(instance)]],
   beginVolumeDeletion: onVolume,
   deleteVolume: onVolume,
+  acceptVolumeLoss: onVolume,
   applyResource: onResource,
   deleteResource: onResource,
   applyTopologies: ({ items }) => items.flatMap(onTopology),

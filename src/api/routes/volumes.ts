@@ -1,9 +1,16 @@
 /** Volumes: folders that nodes keep for services. */
 
-import type { Api } from '../context.ts';
+import * as z from 'zod/mini';
+import { nameSchema } from '../../core/model/service.ts';
+import { type Api, submit } from '../context.ts';
 import { outcomeSchema, volumeListSchema, volumeParamsSchema } from '../schemas.ts';
 
 const tags = ['volumes'];
+
+const acceptLossBodySchema = z.strictObject({
+  /** The node or cluster. Needed only if the volume is missing on several. */
+  child: z.optional(nameSchema),
+});
 
 export function volumeRoutes(api: Api): void {
   api.get(
@@ -18,6 +25,25 @@ export function volumeRoutes(api: Api): void {
       config: { permission: 'services.read' },
     },
     ({ backend }) => ({ items: [...backend.volumes()] }),
+  );
+
+  api.post(
+    '/v1/volumes/:name/accept-loss',
+    {
+      schema: {
+        operationId: 'acceptVolumeLoss',
+        summary: 'Gives up the data of a missing volume, so that its service starts without it',
+        tags,
+        params: volumeParamsSchema,
+        body: acceptLossBodySchema,
+        response: { 200: outcomeSchema },
+      },
+      config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
+    },
+    (request) => {
+      const [owner = '', name = ''] = request.params.name.split('/');
+      return submit(request, { type: 'acceptVolumeLoss', owner, name, child: request.body.child });
+    },
   );
 
   api.delete(

@@ -380,6 +380,7 @@ export class MemoryBackend implements Backend {
       case 'recordAction':
       case 'beginVolumeDeletion':
       case 'deleteVolume':
+      case 'acceptVolumeLoss':
       case 'cancelRun': {
         const command = { type: 'request', request } as const;
         return must(apply(this.#core.state, { atMs: 0, command }).answer, 'an answer');

@@ -175,6 +175,10 @@ const WORK_ROWS = [
   row('GET /v1/prometheus-targets', READERS),
   row('GET /v1/volumes', READERS),
   row('DELETE /v1/volumes/:name', WRITERS, { name: (one) => `${fullNameOf(one)}/data` }),
+  row('POST /v1/volumes/:name/accept-loss', WRITERS, {
+    name: (one) => `${fullNameOf(one)}/data`,
+    body: {},
+  }),
   row('GET /v1/decisions', READERS),
   row('GET /v1/decisions/verify', READERS),
   // The first placement is that of the other team.

@@ -268,6 +268,11 @@ export class ApiClient {
     return (await this.#get(volumeListSchema, '/v1/volumes')).items;
   }
 
+  acceptVolumeLoss(name: string, child?: string): Promise<ApplyOutcome> {
+    const path = `/v1/volumes/${encodeURIComponent(name)}/accept-loss`;
+    return this.#write(outcomeSchema, 'POST', path, { child });
+  }
+
   deleteVolume(name: string): Promise<ApplyOutcome> {
     return this.#write(outcomeSchema, 'DELETE', `/v1/volumes/${encodeURIComponent(name)}`);
   }

@@ -305,7 +305,9 @@ export const volumeColumns: readonly Column<VolumeView>[] = [
   { head: 'NAME', cell: (view) => view.name },
   { head: 'NODE', cell: (view) => view.child },
   { head: 'INSTANCE', cell: (view) => view.instance ?? '' },
+  { head: 'STATE', cell: (view) => view.problem ?? 'ok' },
   { head: 'AGE', cell: (view, context) => age(view.createdAtMs, context) },
+  { head: 'ID', wide: true, cell: (view) => view.id ?? '' },
 ];
 
 export const eventColumns: readonly Column<EventView>[] = [

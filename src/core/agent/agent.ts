@@ -176,6 +176,10 @@ export class Agent {
       case 'contentsChanged':
         this.#parent.contents = input.reports;
         return;
+      case 'volumesChanged':
+        this.#parent.volumes = input.reports;
+        for (const instance of this.#instances.values()) instance.retryIfVolumeMissing();
+        return;
       case 'loadMeasured':
         this.#resources.loadMeasured(input);
         if (input.use) this.#parent.useMeasured(input.use);
@@ -218,7 +222,7 @@ export class Agent {
         lifecycle.startProgressed(input.id, input.step, nowMs);
         return;
       case 'instanceStartFailed':
-        lifecycle.startFailed(input.id, input.reason, input.isNodeUnable, nowMs);
+        lifecycle.startFailed(input, nowMs);
         return;
       case 'healthChecked':
         lifecycle.healthChecked(input, nowMs);

@@ -16,6 +16,7 @@ import type { ResourceUse, UserConnections } from '../model/self-organising.ts';
 import type { Position, RuntimeName } from '../model/service.ts';
 import type { ResourceVector } from '../model/summary.ts';
 import type { TaskReport } from '../model/task-messages.ts';
+import type { VolumeReport } from '../model/volume-ids.ts';
 import type { StoredAssignments } from './stored-assignments.ts';
 
 /** An instance that a runtime still has from before tendril started. */
@@ -73,6 +74,7 @@ export type AgentInput =
       readonly id: string;
       readonly reason: string;
       readonly isNodeUnable: boolean;
+      readonly isVolumeMissing?: boolean;
     }
   /**
    * Answers the `checkHealth` of this number. `unknown`: the check could not be carried out, which
@@ -117,6 +119,8 @@ export type AgentInput =
     }
   /** All configs and secrets that the node has as files. */
   | { readonly type: 'contentsChanged'; readonly reports: readonly ContentsReport[] }
+  /** All volumes that the node has or misses. */
+  | { readonly type: 'volumesChanged'; readonly reports: readonly VolumeReport[] }
   /** `use`: once a minute. `roundTripMs`: to the parent. `position`: if the node moves. */
   | {
       readonly type: 'loadMeasured';

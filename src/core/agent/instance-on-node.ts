@@ -39,6 +39,8 @@ export class InstanceOnNode {
   migration: InstanceMigration | null = null;
   /** The download for this assignment, if it is running or has succeeded (staging.ts). */
   stage: { readonly assignment: Assignment; readonly isDone: boolean } | null = null;
+  /** Whether its last start has failed because a volume is missing (E9). */
+  isVolumeMissing = false;
   /** Why it was restarted. */
   restartReason = '';
   /** What this node cannot do for it. */
@@ -90,6 +92,7 @@ export class InstanceOnNode {
       this.stage = null;
       this.#report = { ...this.#report, isStaged: undefined };
     }
+    this.retryIfVolumeMissing();
     if (!assignment.spec.selfOrganising && this.#report.usage) this.reportUsage(undefined);
   }
 
@@ -178,6 +181,11 @@ export class InstanceOnNode {
 
   get isProcessRunning(): boolean {
     return this.health !== null;
+  }
+
+  /** Ends the back-off, because the data may be back, or its loss may have been accepted. */
+  retryIfVolumeMissing(): void {
+    if (this.isVolumeMissing) this.nextStartAtMs = this.failures = 0;
   }
 
   /** If the remaining time exceeds the pause, the clock was set back: do not wait. */

@@ -154,10 +154,12 @@ export class InstanceLifecycle {
       instance.setState('SCHEDULED_NODE', nowMs, { reason: step });
   }
 
-  startFailed(id: string, reason: string, isNodeUnable: boolean, nowMs: number): void {
+  startFailed(input: Extract<AgentInput, { type: 'instanceStartFailed' }>, nowMs: number): void {
+    const { id, isNodeUnable, isVolumeMissing = false, reason } = input;
     const instance = this.#effectEnded(id);
     if (!instance) return;
     instance.startCrashes = 0;
+    instance.isVolumeMissing = isVolumeMissing;
     // If the parent wants another program by now, this one's failure says nothing about it.
     if (isNodeUnable && instance.isWanted && !instance.isOutdated)
       this.#components.desired.refuse(instance, reason);
@@ -242,12 +244,14 @@ export class InstanceLifecycle {
   }
 
   #start(instance: InstanceOnNode, nowMs: number): void {
-    const isRestart = instance.state === 'FAILED' && instance.runtimeAssignment !== null;
+    const hasRun = instance.runtimeAssignment !== null && !instance.isVolumeMissing;
+    const isRestart = instance.state === 'FAILED' && hasRun;
     const { assignment, endpoints, report } = instance;
     instance.isBusy = true;
     instance.runtimeAssignment = assignment;
     instance.areFilesWritten = true;
     instance.lostDevice = null;
+    instance.isVolumeMissing = false;
     this.#crashedStarts.startBegins(instance, nowMs);
     if (isRestart) instance.restartReason = `${report.reason}, restarted`;
     instance.setState('STARTING', nowMs, {

@@ -7,6 +7,7 @@ import type { ContentsReport } from '../model/node-contents.ts';
 import type { NodeUse } from '../model/node-use.ts';
 import type { ChildReadings } from '../model/readings.ts';
 import type { TaskReport } from '../model/task-messages.ts';
+import type { VolumeReport } from '../model/volume-ids.ts';
 import { type ChildStatus, type DesiredUpdate, UplinkSession } from '../uplink/uplink-session.ts';
 import type { EmitEffect } from './contract.ts';
 import type { DesiredState } from './desired-state.ts';
@@ -22,6 +23,7 @@ export class NodeUplink {
   readonly #latest = new Map<string, InstanceReport>();
   taskReports: ReadonlyMap<string, TaskReport> | undefined;
   contents: readonly ContentsReport[] | undefined;
+  volumes: readonly VolumeReport[] | undefined;
   readings: ChildReadings | undefined;
   #use: NodeUse | undefined;
 
@@ -82,7 +84,17 @@ export class NodeUplink {
     for (const { id, report } of this.#instances.values()) this.#latest.set(id, report);
     const { epoch, version } = this.#desired;
     const summary = this.#resources.summary();
-    const { contents, latest: instances, readings, taskReports: tasks } = this;
-    return { epoch, version, summary, instances, use: this.#use, readings, contents, tasks };
+    const { contents, latest: instances, readings, taskReports: tasks, volumes } = this;
+    return {
+      epoch,
+      version,
+      summary,
+      instances,
+      use: this.#use,
+      readings,
+      contents,
+      tasks,
+      volumes,
+    };
   }
 }

@@ -5,6 +5,7 @@ import { CodedError } from '../model/errors.ts';
 import { migrationOrderSchema } from '../model/live-migration.ts';
 import type { Assignment } from '../model/messages.ts';
 import { readPlainSpec, SPEC_FORMAT, writeSpec } from '../model/stored-spec.ts';
+import { knownVolumesSchema } from '../model/volume-ids.ts';
 
 export interface StoredAssignments {
   readonly epoch: string;
@@ -40,6 +41,7 @@ const storedAssignmentsList = z.array(
     migration: z.optional(migrationOrderSchema),
     replaces: z.optional(z.string()),
     isStaging: z.optional(z.literal(true)),
+    knownVolumes: z.optional(knownVolumesSchema),
   }),
 );
 const storedAssignmentsSchema = z.object({
@@ -54,13 +56,22 @@ const storedAssignmentsSchema = z.object({
 });
 
 export function writeStoredAssignments(stored: StoredAssignments): string {
-  const write = ({ id, isStaging, migration, replaces, service, spec }: Assignment) => ({
+  const write = ({
+    id,
+    isStaging,
+    knownVolumes,
+    migration,
+    replaces,
+    service,
+    spec,
+  }: Assignment) => ({
     id,
     service,
     spec: writeSpec(spec),
     migration,
     replaces,
     isStaging,
+    knownVolumes,
   });
   const { assignments, leaving } = stored;
   return JSON.stringify({

@@ -55,6 +55,11 @@ const DESCRIBERS: { readonly [T in ClientRequest['type']]: Describer<T> } = {
     ...ofChild(node, 'label'),
     read: (state) => ({ labels: { ...state.children.get(node)?.labels } }),
   }),
+  acceptVolumeLoss: ({ child, name, owner }) => ({
+    action: 'accept-loss',
+    subject: `volume/${owner}/${name}`,
+    details: child === undefined ? {} : { node: child },
+  }),
   beginVolumeDeletion: ({ child, name, owner }) => ({
     action: 'delete',
     subject: `volume/${owner}/${name}`,

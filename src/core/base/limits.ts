@@ -27,6 +27,7 @@ import { treeLimits } from './tree-limits.ts';
 import { upgradeLimits } from './upgrade-limits.ts';
 import { userLimits } from './user-limits.ts';
 import { vmLimits } from './vm-limits.ts';
+import { volumeLimits } from './volume-limits.ts';
 
 export const limits = {
   /** One manifest with its inline scripts. Protects the memory of client and API. */
@@ -141,13 +142,7 @@ export const limits = {
    * missed more gets its whole desired state. Protects the memory and the snapshots of the parent.
    */
   versionStamps: 32,
-  /** Volumes of one service. Protects the log and the messages to nodes. */
-  volumes: 32,
-  /**
-   * Instances of one orchestrator whose volumes are kept, also those of deleted services. Protects
-   * its memory and its snapshots.
-   */
-  volumeSets: 10_000,
+  ...volumeLimits,
   /**
    * One message between a child and its parent. Protects the memory of both. Desired state, hellos
    * and reports that are larger are sent in parts.

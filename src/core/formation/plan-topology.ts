@@ -64,6 +64,8 @@ export interface TopologyToPlan {
   readonly selectionOf?: (cluster: PlacedCluster) => Selection | null;
   /** Nodes that no selector takes, because they have not been heard of for too long. */
   readonly lost?: ReadonlySet<string>;
+  /** Nodes that hold a volume. A cluster that shrinks keeps them before all others. */
+  readonly holders?: ReadonlySet<string>;
   /**
    * The clusters are formed beside the present ones, which keep their nodes. Otherwise they replace
    * them.
@@ -190,10 +192,12 @@ class TopologyPlanner {
   }
 
   keepSelected({ preferred, present, selector, spec }: ClusterToPlan): readonly PoolMember[] {
+    const { holders = new Set() } = this.#topology;
     const kept = present
       .flatMap((name) => this.#pool.get(name) ?? [])
       .filter((node) => this.#isSelectable(node, selector))
       .sort((a, b) => Number(isPreferred(b, preferred)) - Number(isPreferred(a, preferred)))
+      .sort((a, b) => Number(holders.has(b.name)) - Number(holders.has(a.name)))
       .slice(0, spec.count ?? 0);
     for (const node of kept) this.#taken.add(node.name);
     return kept;

@@ -209,6 +209,8 @@ export function featuresForRequest(request: ClientRequest): readonly Feature[] {
       return ['tasks'];
     case 'migrateInstance':
       return request.live ? ['runtimes'] : [];
+    case 'acceptVolumeLoss':
+      return ['scale'];
     case 'beginVolumeDeletion':
       return ['operations'];
     case 'labelNode':

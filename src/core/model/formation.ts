@@ -65,6 +65,8 @@ export const formationReportSchema = z.strictObject({
   number,
   /** The members, by their names at home, that are not connected or not in their part yet. */
   missing: z.array(nameSchema).check(maxItems(limits.formationMembers)),
+  /** The members, by their names at home, that hold a volume. Missing: none. */
+  holders: z.optional(z.array(nameSchema).check(maxItems(limits.formationMembers))),
   /** Where further members can join now. Missing if the cluster does not know. */
   url: z.optional(urlSchema),
   /** Services that the cluster's own users have declared there. */

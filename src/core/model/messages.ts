@@ -37,6 +37,7 @@ import { storedSpecSchema, writeSpec } from './stored-spec.ts';
 import { summarySchema } from './summary.ts';
 import { taskOrdersSchema, taskReportSchema, withStoredPrograms } from './task-messages.ts';
 import { variantNameSchema } from './variant-schema.ts';
+import { knownVolumesSchema, volumeReportsSchema } from './volume-ids.ts';
 
 export const UPLINK_VERSION = 1;
 
@@ -167,6 +168,8 @@ export const assignmentSchema = z.strictObject({
   allowedCopies: z.optional(copyCount),
   /** During a live migration. Only children with the feature `runtimes` run virtual machines. */
   migration: z.optional(migrationOrderSchema),
+  /** The volumes of its service that the child has reported before. Missing: none. */
+  knownVolumes: z.optional(knownVolumesSchema),
 });
 /** Its spec may have variants. */
 export type SentAssignment = z.output<typeof assignmentSchema>;
@@ -199,6 +202,8 @@ export const helloSchema = z.strictObject({
   tasks: z.optional(z.array(taskReportSchema)),
   /** The configs and secrets that it has as files. Missing: none. */
   contents: z.optional(z.array(contentsReportSchema)),
+  /** Its volumes. A cluster lists only the volumes of services from above. Missing: none. */
+  volumes: z.optional(volumeReportsSchema),
   /** From a cluster: the digest of the users and role bindings from above. Missing: none. */
   access: z.optional(boundedString(64)),
   /** Published ports that it could not open. Missing: none. */
@@ -234,6 +239,7 @@ export const reportSchema = z.strictObject({
   /** See `Hello`. All of them, when one has changed. */
   published: z.optional(z.array(closedPortSchema).check(maxItems(limits.closedPorts))),
   publishedAt: z.optional(publishedAddressesSchema),
+  volumes: z.optional(volumeReportsSchema),
   /** From a node, with its first heartbeat after each measurement. Older parents do not know it. */
   use: z.optional(nodeUseSchema),
   /** What its instances use, and a cluster as a whole. As with `use`. */
@@ -339,9 +345,19 @@ export type DownMessage = z.output<typeof downMessageSchema>;
 export function encodeMessage(message: UpMessage | DownMessage): string {
   if (message.type !== 'desired') return JSON.stringify(message);
   const set = message.set.map(
-    ({ allowedCopies, id, isStaging, migration, replaces, restart, service, spec }) => ({
+    ({
+      allowedCopies,
+      id,
+      isStaging,
+      knownVolumes,
+      migration,
+      replaces,
+      restart,
+      service,
+      spec,
+    }) => ({
       ...{ id, service, spec: writeSpec(spec) },
-      ...{ allowedCopies, isStaging, migration, replaces, restart },
+      ...{ allowedCopies, isStaging, knownVolumes, migration, replaces, restart },
     }),
   );
   const tasks = message.tasks && withStoredPrograms(message.tasks);

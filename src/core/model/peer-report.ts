@@ -16,6 +16,7 @@ import { childReadingsSchema } from './readings.ts';
 import { nameSchema } from './service.ts';
 import { summarySchema } from './summary.ts';
 import { taskReportSchema } from './task-messages.ts';
+import { volumeReportsSchema } from './volume-ids.ts';
 
 const childReportSchema = z.strictObject({
   name: nameSchema,
@@ -32,6 +33,7 @@ const childReportSchema = z.strictObject({
   formation: z.optional(formationReportSchema),
   gossipAddress: z.optional(gossipAddressSchema),
   contents: z.optional(z.array(contentsReportSchema)),
+  volumes: z.optional(volumeReportsSchema),
   /** Of a node: its last reading. */
   use: z.optional(nodeUseSchema),
   readings: z.optional(childReadingsSchema),

@@ -96,6 +96,13 @@ export type ClientRequest =
       readonly name: string;
       readonly child: string;
     }
+  /** Lets instances start without a missing volume. `child`: needed if several children miss it. */
+  | {
+      readonly type: 'acceptVolumeLoss';
+      readonly owner: string;
+      readonly name: string;
+      readonly child?: string | undefined;
+    }
   /** Ends the membership of a child. Its certificate is refused, and its instances are replaced. */
   | { readonly type: 'removeChild'; readonly child: string }
   | {

@@ -35,6 +35,11 @@ export const RUNTIME_ERRORS = {
     message: 'The image archive cannot be used',
     hint: 'Write it again with docker save IMAGE, with the name in spec.image, and send it again.',
   },
+  volume_missing: {
+    status: 409,
+    message: 'A volume is missing',
+    hint: 'Put its data back, or give it up with tendril volume accept-loss. See docs/volumes.md.',
+  },
   node_unsuitable: {
     status: 422,
     message: 'The node is unsuitable',

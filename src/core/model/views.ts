@@ -211,6 +211,13 @@ export const volumeViewSchema = z.strictObject({
   /** null: no instance has it now. */
   instance: z.nullable(z.string()),
   createdAtMs: z.number(),
+  /** The id beside its data. Missing until it has been used; a cluster shows one of its ids. */
+  id: z.optional(z.string()),
+  /**
+   * `missing`: its data is not where it was. `loss-accepted`: its next instance starts without that
+   * data. `unknown`: a child has reported it, and no service here has used it.
+   */
+  problem: z.optional(z.enum(['missing', 'loss-accepted', 'unknown'])),
 });
 export type VolumeView = z.output<typeof volumeViewSchema>;
 

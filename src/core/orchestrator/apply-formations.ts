@@ -185,6 +185,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   dismissNode({ atMs, changes, state }, { node }) {
     const { own } = state.formations;
     if (own === null || own.members.some(({ name }) => name === node)) return;
+    if (state.volumes.hasAnyAt(node)) return;
     removeChild(state, { type: 'removeChild', child: node }, changes, atMs);
   },
 };

@@ -1,16 +1,13 @@
 /** In a formed cluster: what it consists of from now on, from the home of its nodes (ADR 0025). */
 import { type Formation, isNewer } from '../model/formation.ts';
 import type { Changes } from './changes.ts';
-import { removeChild } from './child-requests.ts';
+import { removeFormerKey } from './child-requests.ts';
 import type { ChildState } from './records.ts';
 import type { OrchestratorState } from './state.ts';
 import type { ChangeContext } from './topology-operations.ts';
 
 /** Nodes that are not members any more are drained, and then sent home. */
-export function applyOwnFormation(
-  { atMs, changes, state }: ChangeContext,
-  formation: Formation,
-): void {
+export function applyOwnFormation({ changes, state }: ChangeContext, formation: Formation): void {
   const { formations } = state;
   const before = formations.own;
   if (!isNewer(formation, before)) return;
@@ -21,8 +18,7 @@ export function applyOwnFormation(
   // A machine has joined the home again with a new key. It is admitted once the name is free.
   for (const { name, publicKeyFingerprint: key } of own.members) {
     const former = before?.members.find((member) => member.name === name);
-    if (former && former.publicKeyFingerprint !== key)
-      removeChild(state, { type: 'removeChild', child: name }, changes, atMs);
+    if (former && former.publicKeyFingerprint !== key) removeFormerKey(state, name, changes);
   }
   for (const child of state.children.values()) {
     const { isFree, kind, name } = child.record;
@@ -50,4 +46,6 @@ function drain(
     `node/${name}`,
     isLeaving ? 'leaves the cluster: its instances move elsewhere' : 'stays in the cluster',
   );
+  if (isLeaving && state.volumes.hasAnyAt(name))
+    changes.event(`node/${name}`, 'cannot leave until its volumes are deleted', 'warning');
 }

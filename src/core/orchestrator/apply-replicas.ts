@@ -142,8 +142,9 @@ export function applyRecovery(
   // The gap grows with time, so a backup that is restored twice continues with other numbers.
   const skipped = NUMBERS_LEFT_OUT + Math.max(0, Math.floor((atMs - state.createdAtMs) / 1000));
   state.nextNumber += skipped;
-  state.tasks.skipRunNumbers(skipped);
+  state.tasks.nextRun += skipped;
   state.objects.skipVersions(skipped);
+  for (const child of state.children.values()) child.awaitsVolumeReport = true;
   for (const replica of [...state.replicas.values()])
     if (replica.id !== id) state.replicas.delete(replica.id);
   changes.groupChanged = true;

@@ -36,6 +36,7 @@ import {
 import type { OrchestratorState } from './state.ts';
 import { cancelRun, submitRuns } from './task-requests.ts';
 import { createToken, revokeToken } from './token-requests.ts';
+import { acceptVolumeLoss } from './volume-ids.ts';
 import { beginVolumeDeletion, deleteVolume } from './volume-requests.ts';
 
 const HANDLERS: { readonly [T in ClientRequest['type']]: RequestHandler<T> } = {
@@ -59,6 +60,7 @@ const HANDLERS: { readonly [T in ClientRequest['type']]: RequestHandler<T> } = {
   removeChild,
   beginVolumeDeletion,
   deleteVolume,
+  acceptVolumeLoss,
   registerChild,
   createToken,
   revokeToken,

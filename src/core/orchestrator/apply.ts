@@ -36,6 +36,7 @@ import {
 import type { OrchestratorState } from './state.ts';
 import { startFollowers, startScheduled } from './task-requests.ts';
 import { stampVersions } from './version-stamps.ts';
+import { recordVolumes, takeKnownVolumes } from './volume-ids.ts';
 
 export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand): AppliedChanges {
   // Decisions about versions are made only for services that have them.
@@ -99,6 +100,9 @@ function applyCommand(
       return;
     case 'cleanUp':
       for (const step of command.steps) applyCleanupStep({ state, atMs, changes }, step);
+      return;
+    case 'volumesReported':
+      for (const reported of command.children) recordVolumes(state, reported, changes, atMs);
       return;
     case 'ownFormation':
       applyOwnFormation({ atMs, changes, state }, command.formation);
@@ -237,6 +241,7 @@ function applyParentDesired(
       added.parentRestart = assignment.restart;
       added.replaces = assignment.replaces && parentKey(assignment.replaces);
     }
+    takeKnownVolumes(state, must(state.services.get(key), key), assignment.knownVolumes, changes);
     changes.changedServices.add(key);
   }
   const dropped = command.all

@@ -5,6 +5,7 @@ import type { ClusterGossip } from './cluster-gossip.ts';
 import type { Observations } from './observations.ts';
 import type { ChildState } from './records.ts';
 import type { OrchestratorState } from './state.ts';
+import { hasVolumes } from './volumes.ts';
 
 export interface FormationView {
   readonly state: OrchestratorState;
@@ -46,10 +47,11 @@ export function formationVersion({ meetingPoint, number }: Formation): string {
   return `${number}${meetingPoint ? ' joinable' : ''}`;
 }
 
-/** Whether a node that is to leave this cluster still votes, or has instances. */
+/** Whether a node that is to leave this cluster still votes, or has instances or volumes. */
 function isNeeded(context: FormationView, node: string): boolean {
   const isReplica = replicaNamed(context.state, node) !== undefined;
-  return isReplica || isVoting(context, node) || hasWork(context, node);
+  const hasData = context.state.volumes.hasAnyAt(node);
+  return isReplica || hasData || isVoting(context, node) || hasWork(context, node);
 }
 
 /**
@@ -62,13 +64,23 @@ export function isVoting({ observations, state }: FormationView, node: string): 
 
 /**
  * Whether instances on the child have to find another place before it can go. Those that are lost,
- * or stop without a connection, cannot be saved.
+ * or stop without a connection, cannot be saved, unless they wait for their volumes.
  */
 export function hasWork({ observations, state }: FormationView, child: string): boolean {
   const isConnected = observations.hasSession(child);
   return state
     .instancesOn(child)
-    .some(({ leaving, lost }) => !lost && (isConnected || leaving === null));
+    .some((one) => (!one.lost || hasVolumes(state, one)) && (isConnected || one.leaving === null));
+}
+
+/** The members of a formed cluster that held a volume at its last report, by their names here. */
+export function holdersIn({ observations }: FormationView, cluster: string): readonly string[] {
+  return observations.children.get(cluster)?.formation?.holders ?? [];
+}
+
+/** Whether a formed cluster has a volume, for a service of its home or for one of its own. */
+export function holdsVolumes(context: FormationView, cluster: string): boolean {
+  return context.state.volumes.hasAnyAt(cluster) || holdersIn(context, cluster).length > 0;
 }
 
 /** The clusters of the topology with services of their own users. */
@@ -108,6 +120,11 @@ export function formationReport(
   });
   const declared = [...state.services.values()].filter(({ owner }) => owner === 'user');
   const url = state.replicas.get(self ?? '')?.url;
-  const report = { number: own.number, missing, ownServices: declared.length };
+  const withVolumes = new Set(state.volumes.all().map(({ child }) => child));
+  const holders = own.members.flatMap(({ name, node }) => (withVolumes.has(name) ? node : []));
+  const report = {
+    ...{ number: own.number, missing, ownServices: declared.length },
+    ...(holders.length > 0 && { holders }),
+  };
   return url === undefined ? report : { ...report, url };
 }

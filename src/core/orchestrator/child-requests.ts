@@ -7,11 +7,14 @@ import { STOP_EVENT } from '../model/views.ts';
 import { describeStateKind } from '../model/volume.ts';
 import { admit, findToken, storeToken } from './admission.ts';
 import { removeReplica, replicaNamed } from './apply-replicas.ts';
+import type { Changes } from './changes.ts';
 import { addChild, renewChild, subjectOf } from './children.ts';
 import { changeLabels } from './node-labels.ts';
 import { isForEachPlace } from './places.ts';
+import type { ChildState } from './records.ts';
 import { type RequestHandler, refuseRequest } from './request-handler.ts';
 import { isBoundToData } from './shared-folders.ts';
+import type { OrchestratorState } from './state.ts';
 import { forgetVolumesOf } from './volume-requests.ts';
 
 export const registerChild: RequestHandler<'registerChild'> = (state, request, changes, atMs) => {
@@ -89,6 +92,20 @@ export const removeChild: RequestHandler<'removeChild'> = (state, { child }, cha
   const replica = removeReplica(state, child, changes);
   if (replica !== null && !replica.ok) return replica;
   if (!member) return replica ?? refuseRequest('not_found', `node or cluster ${child}`);
+  endMembership(state, member, changes);
+  forgetVolumesOf(state, child, changes);
+  return ok({ effect: 'deleted', name: child });
+};
+
+/** Frees the name of a node for its new key. Its services keep waiting for their volumes there. */
+export function removeFormerKey(state: OrchestratorState, child: string, changes: Changes): void {
+  const member = state.children.get(child);
+  const replica = removeReplica(state, child, changes);
+  if (member && replica?.ok !== false) endMembership(state, member, changes);
+}
+
+function endMembership(state: OrchestratorState, member: ChildState, changes: Changes): void {
+  const child = member.record.name;
   for (const instance of state.instancesOn(child)) {
     // The instance may still run there. So its id is not used again: a successor replaces it.
     state.assign(instance, null);
@@ -99,8 +116,6 @@ export const removeChild: RequestHandler<'removeChild'> = (state, { child }, cha
     changes.changedServices.add(instance.service);
   }
   changes.event(subjectOf(member), 'removed');
-  forgetVolumesOf(state, child, changes);
   state.removeChild(child);
   changes.reassignedChildren.add(child);
-  return ok({ effect: 'deleted', name: child });
-};
+}

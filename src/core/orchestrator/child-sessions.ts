@@ -157,6 +157,7 @@ export class ChildSessions {
       newSummary ||
       formation ||
       contents ||
+      report.volumes ||
       changed.length > 0 ||
       gone.length > 0
     )

@@ -57,7 +57,7 @@ export class CleanupRounds implements Rounds {
     const { nowMs, state } = this.#context;
     const { imageRetentionMs: retentionMs } = this.#parent;
     this.#probation.note(nowMs);
-    const steps = decideCleanup(state, nowMs, this.#probation);
+    const steps = decideCleanup(this.#context, nowMs, this.#probation);
     return retentionMs === undefined || retentionMs === state.parentImageRetentionMs
       ? steps
       : [...steps, { do: 'setParentImages', retentionMs }];

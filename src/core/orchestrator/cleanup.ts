@@ -5,6 +5,7 @@
 import { unreachable } from '../base/assert.ts';
 import type { ClockProbation } from '../base/deadlines.ts';
 import { type CleanupSpec, POLICY_NAME } from '../kinds/cleanup/schema.ts';
+import { type FormationView, holdsVolumes } from './child-formations.ts';
 import { isOpen } from './formation-records.ts';
 import type { OrchestratorState } from './state.ts';
 import { beginOperation, type ChangeContext } from './topology-operations.ts';
@@ -26,10 +27,11 @@ export function imageRetentionOf(state: OrchestratorState): number | null {
 }
 
 export function decideCleanup(
-  state: OrchestratorState,
+  context: FormationView,
   nowMs: number,
   probation: ClockProbation,
 ): readonly CleanupStep[] {
+  const { state } = context;
   const { formations } = state;
   const policy = cleanupPolicyOf(state);
   const steps: CleanupStep[] = [];
@@ -41,8 +43,18 @@ export function decideCleanup(
   if (policy.orphans !== undefined && probation.allows(policy.orphans))
     for (const [topology, { orphanedAtMs }] of formations.goals)
       if (orphanedAtMs !== undefined && orphanedAtMs < nowMs - policy.orphans)
-        steps.push({ do: 'endOrphans', topology });
+        if (!mayHaveVolumes(context, topology)) steps.push({ do: 'endOrphans', topology });
   return steps;
+}
+
+/** A cluster that has not reported to this leader may have volumes of its own services. */
+function mayHaveVolumes(context: FormationView, topology: string): boolean {
+  return context.state.formations
+    .clustersOf(topology)
+    .some(
+      ({ formation: { cluster } }) =>
+        holdsVolumes(context, cluster) || !context.observations.children.get(cluster)?.formation,
+    );
 }
 
 /** Skips what does not hold any more. */

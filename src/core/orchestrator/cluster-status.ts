@@ -133,6 +133,7 @@ export class ClusterStatus {
       contents: this.#refreshContents(context),
       published: context.published.closedForParent,
       publishedAt: context.published.addresses.forParent,
+      volumes: context.state.volumes.ids.forParent,
       tasks: this.#tasks.reports,
       readings: context.readings.forParent,
     };

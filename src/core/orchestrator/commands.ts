@@ -15,6 +15,7 @@ import type { ClientRequest } from '../model/requests.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import { readSpec, SPEC_FORMAT, writeSpec } from '../model/stored-spec.ts';
 import type { TaskWork } from '../model/task-messages.ts';
+import type { VolumeReport } from '../model/volume-ids.ts';
 import type { BeginTask, TaskStep } from '../tasks/steps.ts';
 import type { AlertStep } from './alerts.ts';
 import type { CleanupStep } from './cleanup.ts';
@@ -125,7 +126,7 @@ export type Command =
         'id' | 'name' | 'url' | 'publicKeyFingerprint' | 'software'
       >;
     }
-  /** One replica continues alone without its lost majority, or from a backup (server/recover.ts). */
+  /** One replica continues alone without its lost majority, or from a backup. */
   | {
       readonly type: 'recovered';
       readonly epoch: string;
@@ -160,6 +161,14 @@ export type Command =
   | { readonly type: 'alert'; readonly steps: readonly AlertStep[] }
   /** What the policy of this orchestrator no longer keeps. */
   | { readonly type: 'cleanUp'; readonly steps: readonly CleanupStep[] }
+  /** All volumes of each of these children. */
+  | {
+      readonly type: 'volumesReported';
+      readonly children: readonly {
+        readonly child: string;
+        readonly reports: readonly VolumeReport[];
+      }[];
+    }
   /** What this cluster consists of, from the home of its nodes. */
   | { readonly type: 'ownFormation'; readonly formation: Formation }
   /** What the parent wants its nodes here to have as files. */

@@ -18,7 +18,7 @@ import {
 } from '../model/formation.ts';
 import type { TopologySpec } from '../model/topology.ts';
 import { beginOperations } from './begin-operations.ts';
-import { hasWork, reportOfCluster } from './child-formations.ts';
+import { hasWork, holdsVolumes, reportOfCluster } from './child-formations.ts';
 import type { FormationProgress } from './formation-progress.ts';
 import { type FormedCluster, isOpen, type OperationRecord } from './formation-records.ts';
 import type { FormationStep } from './formation-steps.ts';
@@ -154,6 +154,8 @@ class TopologySteps {
   #end(cluster: string): void {
     const child = this.#context.state.children.get(cluster);
     const isAtOnce = this.#operation?.stopsWork || !this.#isRolling;
+    const isAutomatic = [undefined, 'replace', 'scale'].includes(this.#operation?.action);
+    if (isAutomatic && holdsVolumes(this.#context, cluster)) return;
     if (child && !child.draining) this.#steps.push({ do: 'drainCluster', cluster });
     else if (isAtOnce || !hasWork(this.#context, cluster))
       this.#steps.push({ do: 'endCluster', cluster });
@@ -190,7 +192,8 @@ class TopologySteps {
     const { founder, members } = formation;
     const isAlive = reportOfCluster(this.#context, formation.cluster) !== null;
     // Without an operation, a cluster that works in part goes on.
-    if (founder !== undefined && (this.#operation || !isAlive)) this.#found(target, attempts);
+    const isReplaceable = founder !== undefined && !holdsVolumes(this.#context, formation.cluster);
+    if (isReplaceable && (this.#operation || !isAlive)) this.#found(target, attempts);
     else if (this.#operation || members.some(({ node }) => this.#isAtHome(node)))
       this.#change(cluster, target);
   }

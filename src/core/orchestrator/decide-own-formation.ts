@@ -70,6 +70,7 @@ function hasLeft(
   const { nowMs, observations, state } = context;
   const { own } = state.formations;
   if (!own || observations.hasSession(name) || hasWork(context, name)) return false;
+  if (state.volumes.hasAnyAt(name)) return false;
   const link = observations.children.get(name);
   // A node that could not start its part has joined, but never connected.
   const lastHeardMs = link?.lastHeardMs ?? joinedAtMs;

@@ -17,6 +17,7 @@ import { specOfAssignment } from './services.ts';
 import { replacedInstances } from './staging.ts';
 import type { OrchestratorState } from './state.ts';
 import { stampedEpoch } from './version-stamps.ts';
+import { knownVolumesOf } from './volume-ids.ts';
 
 /**
  * The assignment for the child. If the user chose a node inside a child cluster, the assignment
@@ -35,6 +36,7 @@ export function assignmentFor(
   const isNear =
     isCluster && canReplace && instance.avoid === null && old?.id === instance.replaces;
   const isLimited = isCluster && canLimit && hasLimitedCopies(state, service);
+  const knownVolumes = spec.volumes.length > 0 ? knownVolumesOf(state, instance) : undefined;
   const assignment = {
     id: instance.id,
     service: service.service,
@@ -42,6 +44,7 @@ export function assignmentFor(
     ...(old && (isNear || instance.isStaging) ? { replaces: old.id } : {}),
     ...(instance.isStaging && { isStaging: true as const }),
     ...(isLimited && { allowedCopies: instance.share ?? 1 }),
+    ...(knownVolumes && { knownVolumes }),
     ...(instance.migration && { migration: instance.migration }),
   };
   const { restartedAt: restart = Number.POSITIVE_INFINITY } = service;

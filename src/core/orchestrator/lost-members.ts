@@ -13,11 +13,15 @@ export class LostMembers {
     return new Set(lost.map(([node]) => node));
   }
 
-  /** Members of a cluster that is cut off may be well, so they do not count. */
+  /**
+   * Members of a cluster that is cut off may be well, so they do not count. A member with a volume
+   * does not count either, because no other node can replace it.
+   */
   update(context: FormationView, passedMs: number): void {
-    const missing = [...context.state.formations.clusters.keys()].flatMap(
-      (cluster) => reportOfCluster(context, cluster)?.missing ?? [],
-    );
+    const missing = [...context.state.formations.clusters.keys()].flatMap((cluster) => {
+      const { holders, missing: absent = [] } = reportOfCluster(context, cluster) ?? {};
+      return absent.filter((node) => !holders?.includes(node));
+    });
     this.#missingForMs = new Map(
       missing.map((node) => [node, (this.#missingForMs.get(node) ?? 0) + passedMs]),
     );

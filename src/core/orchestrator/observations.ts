@@ -118,6 +118,7 @@ export class Observations {
     link.sentContents.clear();
     for (const { digest, id } of link.contents.values()) link.sentContents.set(id, digest);
     link.summary = hello.summary;
+    link.volumes = hello.volumes;
     link.lastHeardMs = nowMs;
     link.hasConnected = true;
     const present = new Set(hello.instances.map(({ id }) => id));
@@ -147,6 +148,7 @@ export class Observations {
       link.heartbeatMs = Math.max(report.heartbeatMs, link.sentHeartbeatMs);
     if (report.summary) link.summary = report.summary;
     if (report.formation) link.formation = report.formation;
+    if (report.volumes) link.volumes = report.volumes;
     if (report.contents) noteContents(link, report.contents);
     for (const instance of report.changed) this.#storeReport(link, instance, nowMs);
     for (const id of report.gone) {
@@ -284,6 +286,7 @@ export class Observations {
             ),
             heardAgoMs: Math.max(0, nowMs - link.lastHeardMs),
             ...(formation ? { formation } : {}),
+            ...(link.volumes ? { volumes: [...link.volumes] } : {}),
             ...(gossipAddress ? { gossipAddress } : {}),
             ...(link.contents.size > 0 ? { contents: [...link.contents.values()] } : {}),
           },
@@ -315,6 +318,7 @@ export class Observations {
       link.version = child.version;
       link.sentVersion = child.version;
       link.summary = child.summary;
+      link.volumes = child.volumes;
       link.formation = child.formation ?? null;
       link.gossipAddress = child.gossipAddress ?? null;
       noteContents(link, child.contents);

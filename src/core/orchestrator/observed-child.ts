@@ -4,6 +4,7 @@ import type { GossipSettings } from '../model/gossip.ts';
 import type { InstanceReport } from '../model/messages.ts';
 import type { ContentsReport } from '../model/node-contents.ts';
 import type { Summary } from '../model/summary.ts';
+import type { VolumeReport } from '../model/volume-ids.ts';
 import { HEARTBEAT_MS } from './failure-detection.ts';
 import type { ChildState } from './records.ts';
 
@@ -35,6 +36,8 @@ export interface ObservedChild {
   contents: ReadonlyMap<string, ContentsReport>;
   /** The digests of those that it has or was sent in this session, by id. */
   readonly sentContents: Map<string, string>;
+  /** The volumes that it has reported last. Undefined: none. */
+  volumes?: readonly VolumeReport[] | undefined;
   readonly instances: Map<string, InstanceReport>;
   /** For each ready instance, since when it has been ready without a restart. */
   readonly runs: Map<string, { readonly restarts: number; sinceMs: number }>;
@@ -76,6 +79,7 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
     isDeadInGossip: false,
     contents: new Map(),
     sentContents: new Map(),
+    volumes: undefined,
     instances: new Map(),
     runs: new Map(),
     lastHeardMs: startedAtMs,

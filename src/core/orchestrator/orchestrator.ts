@@ -63,6 +63,7 @@ import type { OrchestratorState } from './state.ts';
 import { TaskRounds } from './task-rounds.ts';
 import { serviceUsersView } from './user-views.ts';
 import type { ViewContext } from './views.ts';
+import { VolumeRounds } from './volume-rounds.ts';
 
 export class Orchestrator {
   readonly pool: PoolIndex;
@@ -106,6 +107,7 @@ export class Orchestrator {
     this.#allRounds = [
       ...[this.#rounds, this.#formationRounds, this.#alertRounds, this.#taskRounds],
       new CleanupRounds(context, this.#proposals, this.#parent),
+      new VolumeRounds(context, this.#proposals),
     ];
     this.#parentReport = new ClusterStatus(context);
     this.#snapshots = new Snapshots(context);

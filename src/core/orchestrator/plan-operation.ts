@@ -10,7 +10,7 @@ import {
 import type { ScalingPolicySpec } from '../kinds/scaling-policy/schema.ts';
 import { memberNamed } from '../model/formation.ts';
 import { clustersOf, type TopologySpec } from '../model/topology.ts';
-import type { FormationView } from './child-formations.ts';
+import { type FormationView, holdersIn } from './child-formations.ts';
 import type { OperationRecord } from './formation-records.ts';
 import type { FormationStepOf } from './formation-steps.ts';
 import type { NodeHolder } from './formations.ts';
@@ -67,8 +67,9 @@ export function planWhole(
   const { strategy, ...spec } = specOf(state, topology);
   const moved = clustersMovedTo(state, taken, operation);
   const own = state.formations.goals.get(topology)?.clusters ?? [];
+  const holders = new Set([...own, ...moved].flatMap(({ name }) => holdersIn(context, name)));
   const toPlan: TopologyToPlan = {
-    ...{ name: topology, spec },
+    ...{ name: topology, spec, holders },
     present: [...presentClusters(own), ...presentClusters(moved)],
     takenNames: namesOfOthers(context, topology),
     selectionOf: selectionIn(state, operation),
@@ -81,10 +82,29 @@ export function planWhole(
   );
   const planned = planTopology(toPlan, pool);
   if (!planned.ok) return planned;
-  if (strategy.type === 'recreate' && action !== 'replace' && action !== 'scale')
+  const isAutomatic = action === 'replace' || action === 'scale';
+  const dropped = isAutomatic ? findDropped(context, own, planned.value) : [];
+  if (dropped.length > 0) return refused(dropped);
+  if (strategy.type === 'recreate' && !isAutomatic)
     return ok(planned.value.map((cluster) => asNewCluster(state, cluster)));
   const renamed = planned.value.flatMap((cluster) => findRenamed(state, cluster));
   return renamed.length > 0 ? refused(renamed) : planned;
+}
+
+/** Names each node with a volume that the plan would take from its cluster. */
+function findDropped(
+  context: PlanContext,
+  present: readonly PlannedCluster[],
+  planned: readonly PlannedCluster[],
+): readonly string[] {
+  return present.flatMap(({ members, name }) => {
+    const kept = planned.find((cluster) => cluster.name === name)?.members ?? [];
+    const isDropped = (node: string) =>
+      members.some((one) => one.node === node) && !kept.some((one) => one.node === node);
+    return holdersIn(context, name)
+      .filter(isDropped)
+      .map((node) => `${node} holds a volume of ${name}`);
+  });
 }
 
 /** The clusters that other topologies have, or will have. */

@@ -8,6 +8,7 @@ import type { MigrationOrder, MigrationReport } from '../model/live-migration.ts
 import type { ChildRecord } from '../model/membership.ts';
 import type { RequestOutcome, RequestRefusal } from '../model/requests.ts';
 import type { Position, ServiceSpec } from '../model/service.ts';
+import type { KnownVolume } from '../model/volume-ids.ts';
 
 /** Why a service has a new version. */
 export type VersionCause = 'apply' | 'restart' | 'rollback' | 'failure';
@@ -75,6 +76,8 @@ export interface ServiceRecord {
   parentRestart?: number | undefined;
   /** For a service of the parent: its part in a live migration that the parent has decided. */
   migration?: MigrationOrder | undefined;
+  /** For a service of the parent: see `SentAssignment.knownVolumes`. */
+  knownVolumes?: readonly KnownVolume[] | undefined;
   /** With the strategy `canary`: the generation that may replace all instances. */
   promoted?: number | undefined;
   /** Users of a self-organising service that were moved to another instance, oldest first. */
@@ -222,6 +225,8 @@ export interface ChildState {
   drainedBy?: string | undefined;
   /** See node-labels.ts. */
   labels?: LabelChanges | undefined;
+  /** Set by a restore: the child may have volumes that this log has not recorded. */
+  awaitsVolumeReport?: true | undefined;
   /** Grows with each change of the child's desired state. */
   version: number;
   /**
@@ -256,6 +261,8 @@ export interface VolumeSet {
   readonly createdAtMs: number;
   /** Whether an instance has run with them. Until then, they have no data to wait for. */
   isUsed: boolean;
+  /** The child has reported them, and no instance of this orchestrator has had them since. */
+  isUnknown?: boolean | undefined;
 }
 
 /** The epoch and version of the last desired state from the parent. */

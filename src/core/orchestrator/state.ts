@@ -278,6 +278,7 @@ export class OrchestratorState {
       tasks: this.tasks,
       objects: this.objects,
       volumes: this.volumes,
+      volumeIds: this.volumes.ids,
       decisions: this.decisions,
       audit: this.audit,
     };
@@ -333,6 +334,7 @@ export class OrchestratorState {
     this.tasks.restore(stored.tasks);
     this.objects.restore(stored.objects);
     this.volumes.restore(stored.volumes);
+    this.volumes.ids.restore(stored.volumeIds);
     this.audit.restore(stored.audit);
     this.access.restore(stored.parentAccess);
     // Older snapshots have no decision records, so the chain begins here.

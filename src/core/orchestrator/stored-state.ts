@@ -20,6 +20,7 @@ import type {
   ServiceRecord,
   VersionRecord,
 } from './records.ts';
+import type { StoredVolumeIds } from './volume-id-table.ts';
 import type { VolumeTable } from './volumes.ts';
 
 export interface StoredState {
@@ -51,6 +52,7 @@ export interface StoredState {
   tasks?: StoredTasks;
   objects?: StoredObjects;
   volumes?: ReturnType<VolumeTable['toJSON']>;
+  volumeIds?: StoredVolumeIds;
   decisions?: StoredChain;
   audit?: StoredAudit;
 }

@@ -1,5 +1,6 @@
 /** Finds places for instances with volumes or host folders (S6, R9, R10). */
 
+import { must } from '../base/assert.ts';
 import { ok, type Result, refused } from '../base/result.ts';
 import { hostFoldersOf } from '../model/host-folders.ts';
 import type { ServiceSpec } from '../model/service.ts';
@@ -11,6 +12,7 @@ import type { PlacementRequest, PlacementResult } from './placer.ts';
 import { OWN_NODES } from './places.ts';
 import { type FolderHomes, findFolderHomes } from './shared-folders.ts';
 import type { OrchestratorState } from './state.ts';
+import { findAwaitedVolumes } from './volume-ids.ts';
 import {
   deletingVolume,
   describeVolumes,
@@ -68,6 +70,10 @@ export class VolumePlacer {
     const { keepers, userAt } = isStateful
       ? volumePlaces(this.#state, asked, this.#given)
       : { keepers: [], userAt: () => null };
+    const service = must(this.#state.services.get(request.service), 'a service');
+    const volumeDemand = { service, spec, demand, place: request.place, isNew: !keepers.length };
+    const awaited = findAwaitedVolumes(this.#state, volumeDemand);
+    if (awaited) return refused([awaited]);
     const owner = ownerOf(this.#state, asked);
     const exclude = new Map(refusing);
     for (const { kind, name } of candidates) {

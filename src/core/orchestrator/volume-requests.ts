@@ -38,6 +38,11 @@ export const deleteVolume: RequestHandler<'deleteVolume'> = (state, request, cha
     if (name === HOST_FOLDERS) set.folders = undefined;
     if (set.names.length === 0) state.volumes.remove(set);
   }
+  const records = state.volumes.ids.of(child);
+  state.volumes.ids.set(
+    child,
+    records.map((record) => (record.name === what ? { ...record, state: 'deleted' } : record)),
+  );
   for (const service of servicesOf(state, owner)) changes.changedServices.add(service.key);
   changes.event(`volume/${what}`, `deleted on ${child}`);
   return ok({ effect: 'deleted', name: what });
@@ -80,7 +85,7 @@ export function whyKept(
 }
 
 /** The services that have volumes of this owner: one, or in a cluster one for each assignment. */
-function servicesOf(state: OrchestratorState, owner: string): readonly ServiceRecord[] {
+export function servicesOf(state: OrchestratorState, owner: string): readonly ServiceRecord[] {
   const own = state.services.get(owner);
   if (own) return [own];
   const [name = ''] = owner.split('.');
@@ -89,8 +94,9 @@ function servicesOf(state: OrchestratorState, owner: string): readonly ServiceRe
     .filter((one) => volumeOwner(`${assignmentOf(one)}.0`, one.service) === owner);
 }
 
-/** A child that is removed takes its volumes with it. */
+/** An operator has given up the child. Its ids are kept, in case the name returns without data. */
 export function forgetVolumesOf(state: OrchestratorState, child: string, changes: Changes): void {
+  state.volumes.ids.childRemoved(child);
   for (const set of state.volumes.all()) {
     if (set.child !== child) continue;
     state.volumes.remove(set);
@@ -115,6 +121,23 @@ export function volumeViews(state: OrchestratorState): VolumeView[] {
       child: set.child,
       instance: user?.id ?? null,
       createdAtMs: set.createdAtMs,
+      ...identityOf(state, set, name),
     }));
   });
+}
+
+function identityOf(
+  state: OrchestratorState,
+  { child, isUnknown, owner }: VolumeSet,
+  name: string,
+): Pick<VolumeView, 'id' | 'problem'> {
+  const records = state.volumes.ids
+    .of(child)
+    .filter((record) => record.name === `${owner}/${name}` && record.state !== 'deleted');
+  const missing = records.find((record) => record.state === 'missing');
+  if (missing) return { id: missing.id, problem: 'missing' };
+  const lost = records.find((record) => record.state === 'lost');
+  if (lost) return { id: lost.id, problem: 'loss-accepted' };
+  const [first] = records;
+  return { ...(first && { id: first.id }), ...(isUnknown && { problem: 'unknown' }) };
 }

@@ -16,13 +16,20 @@ import { OWN_NODES } from './places.ts';
 import type { InstanceRecord, VolumeSet } from './records.ts';
 import { replacedInstances } from './staging.ts';
 import type { OrchestratorState } from './state.ts';
+import { VolumeIdTable } from './volume-id-table.ts';
 
 const FOLDERS_MAX = limits.mounts * limits.variants;
+
+interface ReportedVolume extends Pick<VolumeSet, 'child' | 'owner'> {
+  readonly name: string;
+  readonly atMs: number;
+}
 
 export class VolumeTable {
   /** By owner. The set that an instance has left last comes last. */
   readonly #sets = new Map<string, readonly VolumeSet[]>();
   #size = 0;
+  readonly ids = new VolumeIdTable();
 
   get size(): number {
     return this.#size;
@@ -49,6 +56,21 @@ export class VolumeTable {
   put(set: VolumeSet): void {
     this.remove(set);
     this.#sets.set(set.owner, [...this.of(set.owner), set]);
+    this.#size += 1;
+  }
+
+  /** Whether the child has a volume of any service, also of a deleted one. */
+  hasAnyAt(child: string): boolean {
+    return this.all().some((set) => set.child === child);
+  }
+
+  /** Adds a volume that a child has reported. Sets that instances have used take precedence. */
+  adopt({ atMs, child, name, owner }: ReportedVolume): void {
+    const sets = this.of(owner).filter((set) => set.child === child);
+    for (const set of sets) set.names = [...new Set([...set.names, name])];
+    if (sets.length > 0) return;
+    const set = { owner, child, names: [name], createdAtMs: atMs, isUsed: true, isUnknown: true };
+    this.#sets.set(owner, [set, ...this.of(owner)]);
     this.#size += 1;
   }
 
@@ -120,6 +142,7 @@ export function claimVolumes(
   const owner = ownerOf(state, instance);
   const sets = state.volumes.of(owner).filter((set) => set.child === child);
   for (const set of sets) set.names = [...new Set([...set.names, ...names])];
+  for (const set of sets) set.isUnknown = undefined;
   const present = instancesOfOwner(state, instance).filter((one) => one.child === child);
   if (present.length > sets.length)
     state.volumes.put({ owner, child, names, createdAtMs: atMs, isUsed: false });
@@ -201,7 +224,7 @@ export function volumePlaces(
   const staying = others.filter(({ isLeaving }) => !isLeaving);
   const waiting = waitingSets(sets, staying);
   const { place } = asked;
-  const isNode = ({ child }: VolumeSet) => state.children.get(child)?.record.kind === 'node';
+  const isNode = ({ child }: VolumeSet) => state.children.get(child)?.record.kind !== 'cluster';
   const open = place === undefined ? waiting : place === OWN_NODES ? waiting.filter(isNode) : [];
   // Each instance without a place can have any of the sets that all of them will get.
   const withoutPlace = 1 + staying.filter(({ child }) => child === null).length;

@@ -59,7 +59,7 @@ export class TaskQueue {
   readonly triggers = new TaskTriggers();
   readonly #works = new Works();
   readonly #orders = new Map<string, QueueOrder>();
-  #nextRun = 1;
+  nextRun = 1;
 
   // Indexes, which `restore` rebuilds.
   readonly leases = new Leases();
@@ -115,13 +115,9 @@ export class TaskQueue {
     );
   }
 
-  skipRunNumbers(count: number): void {
-    this.#nextRun += count;
-  }
-
   /** For a run that no client has requested. */
   newRunId(task: string): string {
-    let number = this.#nextRun;
+    let number = this.nextRun;
     while (this.runs.has(`${idPrefixOf(task)}-${number}`)) number += 1;
     return `${idPrefixOf(task)}-${number}`;
   }
@@ -130,7 +126,7 @@ export class TaskQueue {
     const { env, id, isDeclared, isOfParent, name, work } = added;
     assert(!this.runs.has(id), `run ${id} exists already`);
     const { parallel } = work.rules;
-    const number = this.#nextRun++;
+    const number = this.nextRun++;
     const run: TaskRun = {
       ...{ id, number, name, isDeclared, isOfParent, env, work: this.#works.keep(work).number },
       ...{ createdAtMs: atMs, parts: [], open: 0 },
@@ -332,7 +328,7 @@ export class TaskQueue {
 
   toJSON(): StoredTasks {
     return {
-      nextRun: this.#nextRun,
+      nextRun: this.nextRun,
       works: this.#works.toJSON(),
       runs: [...this.runs.values()],
       triggers: this.triggers.toJSON(),
@@ -349,7 +345,7 @@ export class TaskQueue {
     this.#lastRuns.clear();
     this.#orders.clear();
     for (const [queue, order] of stored?.orders ?? []) this.#orders.set(queue, order);
-    this.#nextRun = stored?.nextRun ?? 1;
+    this.nextRun = stored?.nextRun ?? 1;
     for (const run of stored?.runs ?? []) {
       this.runs.set(run.id, run);
       for (const [index, part] of run.parts.entries()) this.#restorePart({ run, index, part });

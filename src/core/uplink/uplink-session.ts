@@ -38,6 +38,7 @@ import type { ChildReadings } from '../model/readings.ts';
 import { firstThatFit } from '../model/result-size.ts';
 import { isSameExceptLoad, type Summary } from '../model/summary.ts';
 import type { TaskReport } from '../model/task-messages.ts';
+import type { VolumeReport } from '../model/volume-ids.ts';
 
 /** The observed state of a child. The report of an unchanged instance is the same object. */
 export interface ChildStatus {
@@ -60,6 +61,8 @@ export interface ChildStatus {
   readonly published?: readonly PortFailure[] | undefined;
   /** Where published ports are open. As with `contents`. */
   readonly publishedAt?: readonly PublishedAddress[] | undefined;
+  /** As with `contents`. */
+  readonly volumes?: readonly VolumeReport[] | undefined;
   /** Of a node: the last reading. A new one waits for the next heartbeat. */
   readonly use?: NodeUse | undefined;
   /** As with `use`. */
@@ -111,6 +114,7 @@ export class UplinkSession {
   #sentContents: readonly ContentsReport[] | undefined;
   #sentPublished: readonly PortFailure[] | undefined;
   #sentPublishedAt: readonly PublishedAddress[] | undefined;
+  #sentVolumes: readonly VolumeReport[] | undefined;
   #sentUse: NodeUse | undefined;
   #sentReadings: ChildReadings | undefined;
   #lastHeartbeatMs = 0;
@@ -166,6 +170,7 @@ export class UplinkSession {
       ...(status.contents ? { contents: [...status.contents] } : {}),
       ...(status.published ? { published: [...status.published] } : {}),
       ...(status.publishedAt ? { publishedAt: [...status.publishedAt] } : {}),
+      ...(status.volumes?.length ? { volumes: [...status.volumes] } : {}),
       ...(status.tasks && status.tasks.size > 0 ? { tasks: this.#allTasks(status.tasks) } : {}),
     };
     const room = this.#doesParentTakeParts
@@ -284,6 +289,7 @@ export class UplinkSession {
     const hasNewContents = status.contents !== this.#sentContents;
     const hasNewPublished = status.published !== this.#sentPublished;
     const hasNewPublishedAt = status.publishedAt !== this.#sentPublishedAt;
+    const hasNewVolumes = status.volumes !== this.#sentVolumes;
     this.#sequence += 1;
     this.#noteSent(status);
     if (isAll) this.#sentVersion = version; // C5
@@ -303,6 +309,7 @@ export class UplinkSession {
     if (hasNewContents) report.contents = [...(status.contents ?? [])];
     if (hasNewPublished) report.published = [...(status.published ?? [])];
     if (hasNewPublishedAt) report.publishedAt = [...(status.publishedAt ?? [])];
+    if (hasNewVolumes) report.volumes = [...(status.volumes ?? [])];
     this.#addMeasurements(report, status);
     return report;
   }
@@ -342,6 +349,7 @@ export class UplinkSession {
     this.#sentContents = status.contents;
     this.#sentPublished = status.published;
     this.#sentPublishedAt = status.publishedAt;
+    this.#sentVolumes = status.volumes;
   }
 }
 

@@ -240,6 +240,7 @@ export class TestOrchestrator {
       | 'summary'
       | 'tasks'
       | 'use'
+      | 'volumes'
     > = {},
   ): void {
     const sequence = (this.#sequences.get(name) ?? 0) + 1;

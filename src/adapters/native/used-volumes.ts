@@ -1,0 +1,61 @@
+/**
+ * The volumes with which a node has started an instance. The list is a document of the node, so it
+ * survives the loss of the disk that has the volumes.
+ */
+import * as z from 'zod/mini';
+import { isEqual } from '../../core/base/equal.ts';
+import { parseJson } from '../../core/base/parse-json.ts';
+import { VOLUME_PATTERN } from '../../core/model/volume.ts';
+import { VOLUME_ID_PATTERN } from '../../core/model/volume-ids.ts';
+import type { Store } from '../../ports/store.ts';
+
+const DOCUMENT = 'volumes.json';
+
+const usedVolumeSchema = z.object({
+  id: z.string().check(z.regex(VOLUME_ID_PATTERN)),
+  /** Differs for a folder that was created again, or is on another file system. */
+  inode: z.string(),
+});
+export type UsedVolume = z.output<typeof usedVolumeSchema>;
+const documentSchema = z.record(z.string().check(z.regex(VOLUME_PATTERN)), usedVolumeSchema);
+
+export class UsedVolumes {
+  readonly #store: Store;
+  #volumes: Map<string, UsedVolume> | null = null;
+  #isSaved = true;
+
+  constructor(store: Store) {
+    this.#store = store;
+  }
+
+  /**
+   * By name, such as `db/data`. A damaged document counts as empty: the ids in the assignments
+   * still protect the volumes. Rejects with a CodedError if the disk fails.
+   */
+  async read(): Promise<Map<string, UsedVolume>> {
+    if (this.#volumes) return this.#volumes;
+    const text = Buffer.from((await this.#store.read(DOCUMENT)) ?? []).toString();
+    this.#volumes ??= new Map(Object.entries(documentSchema.safeParse(parseJson(text)).data ?? {}));
+    return this.#volumes;
+  }
+
+  /** `used` undefined: forgets the volume. */
+  async set(volume: string, used: UsedVolume | undefined): Promise<void> {
+    const volumes = await this.read();
+    if (isEqual(volumes.get(volume), used)) return;
+    if (used) volumes.set(volume, used);
+    else volumes.delete(volume);
+    this.#isSaved = false;
+    await this.save();
+  }
+
+  /** Writes unsaved changes. A full disk must not stop an instance, so the next call retries. */
+  async save(): Promise<void> {
+    if (this.#isSaved) return;
+    this.#isSaved = true;
+    const text = JSON.stringify(Object.fromEntries(this.#volumes ?? []));
+    await this.#store.write(DOCUMENT, Buffer.from(text)).catch(() => {
+      this.#isSaved = false;
+    });
+  }
+}

@@ -1,0 +1,101 @@
+/** A node tells a new volume from a lost one (E9). */
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { assignment } from '../../core/agent/testing.ts';
+import { FileStore } from '../file-store/store.ts';
+import { FileVolumeFolders } from './volume-folders.ts';
+
+const db = { ...assignment('db-1', { volumes: [{ name: 'data', path: 'data' }] }), service: 'db' };
+const remove = (path: string) => rmSync(path, { recursive: true });
+
+/** `reboot` returns the folders as a new process sees them. */
+function emptyNode() {
+  const directory = mkdtempSync(join(tmpdir(), 'tendril-volumes-'));
+  onTestFinished(() => remove(directory));
+  const reboot = () => new FileVolumeFolders((path) => new FileStore(path), directory);
+  return { directory, reboot, volumes: join(directory, 'volumes') };
+}
+
+async function usedNode() {
+  const node = emptyNode();
+  const folders = node.reboot();
+  await folders.place(db);
+  expect(readdirSync(join(node.volumes, 'db/data'))).toEqual([]);
+  writeFileSync(join(node.volumes, 'db/data/rows'), '1');
+  await folders.markUsed(db);
+  const [{ id } = expect.fail()] = await folders.list();
+  return { ...node, id };
+}
+
+const LOSSES: Readonly<Record<string, (volumes: string) => void>> = {
+  'all volumes are gone': remove,
+  'its folder is gone': (volumes) => remove(join(volumes, 'db/data')),
+  'its folder is a bare mount point': (volumes) => {
+    renameSync(join(volumes, 'db/data'), `${volumes}.disk`);
+    mkdirSync(join(volumes, 'db/data'));
+  },
+  'its id is gone': (volumes) => remove(join(volumes, 'db/data.id')),
+  'it is another disk': (volumes) => writeFileSync(join(volumes, 'db/data.id'), 'f'.repeat(16)),
+};
+
+test.each(Object.entries(LOSSES))('a volume is missing until it is back if %s', async (_, lose) => {
+  const { id, reboot, volumes } = await usedNode();
+  cpSync(volumes, `${volumes}.backup`, { recursive: true });
+  lose(volumes);
+  const folders = reboot();
+  await expect(folders.place(db)).rejects.toMatchObject({ code: 'volume_missing' });
+  expect(await folders.list()).toEqual([{ name: 'db/data', id, state: 'missing' }]);
+  cpSync(`${volumes}.backup`, volumes, { recursive: true });
+  expect(await folders.list()).toEqual([{ name: 'db/data', id, state: 'present' }]);
+  await folders.place(db);
+});
+
+test.each(Object.entries(LOSSES))('an accepted loss gives it a new id if %s', async (_, lose) => {
+  const { id, reboot, volumes } = await usedNode();
+  lose(volumes);
+  const hadRows = existsSync(join(volumes, 'db/data/rows'));
+  const folders = reboot();
+  await folders.place({ ...db, knownVolumes: [{ name: 'data', id, isLost: true }] });
+  await folders.markUsed(db);
+  expect(existsSync(join(volumes, 'db/data/rows'))).toBe(hadRows);
+  expect(await folders.list()).toEqual([
+    { name: 'db/data', id: expect.not.stringContaining(id), state: 'present' },
+  ]);
+});
+
+test('a program may empty its volume, and a deleted volume starts anew', async () => {
+  const { reboot, volumes } = await usedNode();
+  remove(join(volumes, 'db/data/rows'));
+  await reboot().place(db);
+  await reboot().remove('db', 'data');
+  expect(await reboot().list()).toEqual([]);
+  await reboot().place(db);
+});
+
+test('a reinstalled node relies on the id from its parent, and creates nothing', async () => {
+  const { id, volumes: oldDisk } = await usedNode();
+  const { reboot, volumes } = emptyNode();
+  const assigned = { ...db, knownVolumes: [{ name: 'data', id }] };
+  await expect(reboot().place(assigned)).rejects.toThrow('tendril volume accept-loss db/data');
+  expect(existsSync(volumes)).toBe(false);
+  cpSync(oldDisk, volumes, { recursive: true });
+  expect(await reboot().list()).toEqual([{ name: 'db/data', id, state: 'found' }]);
+  await reboot().place(assigned);
+});
+
+test('the empty volume of an instance that never started is not reported', async () => {
+  const folders = emptyNode().reboot();
+  await folders.place(db);
+  expect(await folders.list()).toEqual([]);
+});

@@ -1,0 +1,16 @@
+/** The limits of volumes. They are part of `limits`. */
+export const volumeLimits = {
+  /** Volumes of one service. Protects the log and the messages to nodes. */
+  volumes: 32,
+  /**
+   * Instances of one orchestrator whose volumes are kept, also those of deleted services. Protects
+   * its memory and its snapshots.
+   */
+  volumeSets: 10_000,
+  /** Volumes that one node or cluster reports. Protects the memory and the log of its parent. */
+  reportedVolumes: 1_024,
+  /** Volume ids in one assignment. Protects the messages to a cluster with many nodes. */
+  assignedVolumeIds: 256,
+  /** Removed children whose volume ids are kept for their return. Protects the snapshots. */
+  formerVolumeHolders: 1_024,
+} as const;

@@ -1,0 +1,237 @@
+/**
+ * Records the volumes that children report, and passes their ids down with assignments (ADR 0057).
+ *
+ *  R11. No instance gets a new volume in the place of one that has been used, unless an operator
+ *       has accepted the loss, deleted the volume or removed its child.
+ */
+import { isEqual } from '../base/equal.ts';
+import { limits } from '../base/limits.ts';
+import { ok } from '../base/result.ts';
+import type { ServiceSpec } from '../model/service.ts';
+import type { RefusalView } from '../model/views.ts';
+import { volumeOwner } from '../model/volume.ts';
+import { describeWayOut, type KnownVolume, type VolumeReport } from '../model/volume-ids.ts';
+import type { Demand } from '../placement/requirement.ts';
+import type { Changes } from './changes.ts';
+import { OWN_NODES } from './places.ts';
+import type { InstanceRecord, ServiceRecord } from './records.ts';
+import { type RequestHandler, refuseRequest } from './request-handler.ts';
+import { assignmentOf, reviseAssignment } from './services.ts';
+import type { OrchestratorState } from './state.ts';
+import { mergeReports, type VolumeRecord } from './volume-id-table.ts';
+import { servicesOf } from './volume-requests.ts';
+import { describeVolumes, ownerOf, WAITS_FOR_VOLUMES } from './volumes.ts';
+
+/** For the assignment of the instance. Undefined: there are none. */
+export function knownVolumesOf(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+): KnownVolume[] | undefined {
+  const records = state.volumes.ids.of(instance.child ?? '');
+  if (records.length === 0) return undefined;
+  const owner = ownerOf(state, instance);
+  const known = state.specOf(instance).volumes.flatMap(({ name }) =>
+    records.flatMap(({ id, ...record }): KnownVolume[] => {
+      if (record.name !== `${owner}/${name}` || record.state === 'deleted') return [];
+      return [record.state === 'lost' ? { name, id, isLost: true } : { name, id }];
+    }),
+  );
+  known.sort((a, b) => Number(b.isLost ?? false) - Number(a.isLost ?? false));
+  return known.length > 0 ? known.slice(0, limits.assignedVolumeIds) : undefined;
+}
+
+/** A free node that has joined a formed cluster reports its volumes there instead. */
+function recordsAfter(
+  { formations, volumes }: OrchestratorState,
+  child: string,
+  reports: readonly VolumeReport[],
+): readonly VolumeRecord[] {
+  return formations.clusterOf(child) ? [] : mergeReports(volumes.ids.of(child), reports);
+}
+
+/** Whether `recordVolumes` would change the state. */
+export function isNews(
+  state: OrchestratorState,
+  child: string,
+  reports: readonly VolumeReport[],
+): boolean {
+  const member = state.children.get(child);
+  if (!member) return false;
+  const records = state.volumes.ids.of(child);
+  return (
+    member.awaitsVolumeReport === true ||
+    !isEqual(recordsAfter(state, child, reports), records) ||
+    records.some((record) => isAdoptable(state, child, record))
+  );
+}
+
+/** Applies a child's report of all its volumes. */
+export function recordVolumes(
+  state: OrchestratorState,
+  { child, reports }: { readonly child: string; readonly reports: readonly VolumeReport[] },
+  changes: Changes,
+  atMs: number,
+): void {
+  const member = state.children.get(child);
+  if (!member) return;
+  member.awaitsVolumeReport = undefined;
+  const before = new Map(state.volumes.ids.of(child).map((one) => [one.id, one.state]));
+  const records = recordsAfter(state, child, reports);
+  setRecords(state, child, records, changes);
+  for (const record of records) {
+    const subject = `volume/${record.name}`;
+    const wasMissing = ['missing', 'lost'].includes(before.get(record.id) ?? '');
+    if (record.state === 'missing' && !wasMissing)
+      changes.event(subject, `is missing on ${child}`, 'warning');
+    if (record.state === 'present' && wasMissing) changes.event(subject, `is back on ${child}`);
+    if (!isAdoptable(state, child, record)) continue;
+    const [owner = '', name = ''] = record.name.split('/');
+    state.volumes.adopt({ owner, child, name, atMs });
+    if (record.state !== 'missing') changes.event(subject, `found on ${child}`);
+  }
+  const recorded = new Set(records.map(({ name }) => name));
+  for (const set of state.volumes.all()) {
+    if (set.child !== child) continue;
+    const names = set.names.filter((name) => recorded.has(`${set.owner}/${name}`));
+    set.isUsed ||= names.length > 0;
+    if (set.isUnknown) set.names = names;
+    if (set.names.length === 0) state.volumes.remove(set);
+  }
+  changes.capacityFreed = true; // instances may have waited for this report
+}
+
+/** Reports fill at most half of the table, so that a hostile child cannot block new services. */
+function isAdoptable(state: OrchestratorState, child: string, record: VolumeRecord): boolean {
+  const [owner = '', name = ''] = record.name.split('/');
+  const sets = state.volumes.of(owner).filter((set) => set.child === child);
+  return (
+    record.state !== 'deleted' &&
+    !sets.some(({ names }) => names.includes(name)) &&
+    state.volumes.size < limits.volumeSets / 2
+  );
+}
+
+/** Also sends the child the assignments whose ids have changed. */
+function setRecords(
+  state: OrchestratorState,
+  child: string,
+  records: readonly VolumeRecord[],
+  changes: Changes,
+): void {
+  const instances = state.instancesOn(child);
+  const before = instances.map((instance) => knownVolumesOf(state, instance));
+  state.volumes.ids.set(child, records);
+  for (const [at, instance] of instances.entries())
+    if (!isEqual(before[at], knownVolumesOf(state, instance)))
+      reviseAssignment(state, instance, changes);
+}
+
+function markLost(
+  state: OrchestratorState,
+  child: string,
+  isMeant: (record: VolumeRecord) => boolean,
+  changes: Changes,
+): void {
+  const before = state.volumes.ids.of(child);
+  const lost = before.filter((record) => record.state === 'missing' && isMeant(record));
+  if (lost.length === 0) return;
+  const records = before.map((one) =>
+    lost.includes(one) ? { ...one, state: 'lost' as const } : one,
+  );
+  setRecords(state, child, records, changes);
+  for (const name of new Set(lost.map((record) => record.name)))
+    changes.event(`volume/${name}`, `its loss on ${child} is accepted`, 'warning');
+}
+
+export const acceptVolumeLoss: RequestHandler<'acceptVolumeLoss'> = (state, request, changes) => {
+  const { child, name, owner } = request;
+  const volume = `${owner}/${name}`;
+  const { ids } = state.volumes;
+  const childrenWhere = (wanted: VolumeRecord['state']) =>
+    (child === undefined ? ids.children() : [child]).filter(
+      (one) =>
+        state.children.has(one) &&
+        ids.of(one).some((record) => record.name === volume && record.state === wanted),
+    );
+  const [missing, ...others] = childrenWhere('missing');
+  if (others.length > 0) {
+    const children = [missing, ...others].join(', ');
+    return refuseRequest(
+      'conflict',
+      `volume ${volume} is missing on ${children}; choose with --on`,
+    );
+  }
+  // In a cluster that has no record of the volume, only the parent expects it.
+  const waiting = servicesOf(state, owner).filter((one) => findAbsent(state, one).includes(name));
+  if (missing === undefined && waiting.length === 0)
+    return childrenWhere('lost').length > 0
+      ? ok({ effect: 'unchanged', name: volume })
+      : refuseRequest('not_found', `missing volume ${volume}${child ? ` on ${child}` : ''}`);
+  if (missing !== undefined) markLost(state, missing, (one) => one.name === volume, changes);
+  for (const service of servicesOf(state, owner)) {
+    service.knownVolumes &&= service.knownVolumes.filter((one) => one.name !== name);
+    changes.changedServices.add(service.key);
+  }
+  return ok({ effect: 'changed', name: volume });
+};
+
+/** In a cluster: takes the ids in an assignment of the parent, and the losses that it accepts. */
+export function takeKnownVolumes(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  known: readonly KnownVolume[] | undefined,
+  changes: Changes,
+): void {
+  service.knownVolumes = known;
+  const owner = volumeOwner(`${assignmentOf(service)}.0`, service.service);
+  for (const { id, isLost, name } of known ?? [])
+    for (const child of isLost ? state.volumes.ids.children() : [])
+      markLost(state, child, (one) => one.id === id && one.name === `${owner}/${name}`, changes);
+}
+
+/** In a cluster: the volumes that the parent expects here, and that no node has used or found. */
+function findAbsent(state: OrchestratorState, service: ServiceRecord): string[] {
+  const expected = service.knownVolumes?.filter(({ isLost }) => !isLost) ?? [];
+  const owner = volumeOwner(`${assignmentOf(service)}.0`, service.service);
+  return [...new Set(expected.map(({ name }) => name))].filter(
+    (name) =>
+      !state.volumes.ids
+        .named(`${owner}/${name}`)
+        .some((one) => one.state !== 'found' || expected.some(({ id }) => id === one.id)),
+  );
+}
+
+interface VolumeDemand {
+  readonly service: ServiceRecord;
+  readonly spec: ServiceSpec;
+  readonly demand: Demand;
+  /** See places.ts. */
+  readonly place: string | undefined;
+  /** Whether no child is known to have volumes for the instance. */
+  readonly isNew: boolean;
+}
+
+/** R11: why the instance has to wait for its data before it gets a place. Null: it need not. */
+export function findAwaitedVolumes(
+  state: OrchestratorState,
+  { demand, isNew, place, service, spec }: VolumeDemand,
+): RefusalView | null {
+  const [absent] = findAbsent(state, service);
+  if (absent !== undefined) {
+    const wayOut = describeWayOut(service.service, absent);
+    const detail = `had its volume ${absent}, but finds it on no node; ${wayOut}`;
+    return { child: state.name, kind: WAITS_FOR_VOLUMES, detail };
+  }
+  const hasOwnChild = place !== undefined && place !== OWN_NODES;
+  if (!isNew || spec.volumes.length === 0 || hasOwnChild) return null;
+  for (const { awaitsVolumeReport, cordoned, record } of state.children.values()) {
+    const { isFree, kind, name } = record;
+    if (!awaitsVolumeReport || cordoned || isFree) continue;
+    const wanted = demand.cluster ?? (kind === 'node' ? demand.node : null) ?? name;
+    if (wanted !== name || (place === OWN_NODES && kind !== 'node')) continue;
+    const why = 'has not connected since the restore; cordon it to start without it';
+    const detail = `may have its ${describeVolumes(spec)}, but ${why}`;
+    return { child: name, kind: WAITS_FOR_VOLUMES, detail };
+  }
+  return null;
+}
