@@ -26,6 +26,7 @@ import { ArtifactLoader } from './artifact-loader.ts';
 import { AssignmentsFile } from './assignments-file.ts';
 import { closeAll } from './close-all.ts';
 import { assignmentCompleter, type CompleteAssignment } from './complete-assignment.ts';
+import { DiskGuard } from './disk-guard.ts';
 import { HealthChecker } from './health-checker.ts';
 import { InstanceNetworks } from './instance-networks.ts';
 import { InstanceRunner } from './instance-runner.ts';
@@ -75,6 +76,7 @@ export class AgentDriver {
   readonly #objects: ObjectSockets;
   readonly #devices: NodeDevices;
   readonly volumes: NodeVolumes;
+  readonly #disk: DiskGuard;
   readonly #inputs = new InputQueue<AgentInput>((input) => {
     for (const effect of this.core.step(this.#components.clock.nowMs(), input))
       this.#perform(effect);
@@ -148,6 +150,8 @@ export class AgentDriver {
       changed: (reports) => this.#handle({ type: 'contentsChanged', reports }),
       failed: this.#failed,
     });
+    const watched = { ...components, core: this.core, runtimes: this.#runtimes, tasks: this.tasks };
+    this.#disk = new DiskGuard({ ...watched, failed: this.#failed }, (one) => this.#handle(one));
     this.#parentLink = this.#createParentLink();
   }
 
@@ -163,7 +167,8 @@ export class AgentDriver {
     await this.#objects.restore((saved?.assignments ?? []).filter(({ id }) => running.has(id)));
     const stopped = assigned.filter((id) => !running.has(id));
     await this.#devices.restore(stopped);
-    this.#handle({ type: 'restored', saved, found, ...this.#starts.restore(stopped, running) });
+    const restored = { saved, found, diskStops: await this.#disk.start(assigned) };
+    this.#handle({ type: 'restored', ...restored, ...this.#starts.restore(stopped, running) });
     this.#runtimes.detectMissing();
     this.#devices.refresh();
     await this.tasks.start();
@@ -184,6 +189,7 @@ export class AgentDriver {
     this.#runtimes.stopDetection();
     this.#retries.close();
     this.#health.close();
+    this.#disk.close();
     this.#networks.close();
     this.#objects.close();
     this.#starts.close(this.#hasFailed);
@@ -251,9 +257,11 @@ export class AgentDriver {
     return new ParentLink(this.#components.parent, {
       opened: (session) => {
         this.#setParentState(true, '');
+        this.#disk.quotas.clear();
         this.#handle({ type: 'uplinkOpened', session });
       },
       desiredReceived: (message) => {
+        if (message.diskQuotas) this.#disk.quotas.change(message.diskQuotas);
         if (message.labels) this.#changeLabels(message.labels);
         if (message.imageRetentionMs !== undefined)
           this.#components.onImageRetention(message.imageRetentionMs);

@@ -4,13 +4,13 @@
  */
 
 import { InputQueue } from '../async/input-queue.ts';
+import type { DiskVerdict } from '../core/agent/disk-pressure.ts';
 import { must, unreachable } from '../core/base/assert.ts';
 import { limits } from '../core/base/limits.ts';
 import { ZERO } from '../core/capacity/vectors.ts';
 import type { FileBlob } from '../core/model/artifact.ts';
 import { CodedError, type ErrorCode } from '../core/model/errors.ts';
-import type { Assignment } from '../core/model/messages.ts';
-import type { RuntimeName, ServiceSpec } from '../core/model/service.ts';
+import type { RuntimeName } from '../core/model/service.ts';
 import type { TaskOrders } from '../core/model/task-messages.ts';
 import type { PlaceValues } from '../core/model/templates.ts';
 import {
@@ -20,7 +20,6 @@ import {
   NodeTasks,
   type NodeTasksInit,
   type TaskExit,
-  type TaskNote,
 } from '../core/tasks/node-tasks.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
@@ -35,6 +34,7 @@ import { type ObjectSocketSupport, ObjectSockets } from './object-sockets.ts';
 import { OutputReader } from './output-reader.ts';
 import { Retries } from './retries.ts';
 import { SecretOpener, type SecretOpenerComponents } from './secret-opener.ts';
+import { type KnownTask, readNote, writeNote } from './task-notes.ts';
 import { type TaskListener, TaskReporter } from './task-reporter.ts';
 import { WakeTimer } from './wake-timer.ts';
 
@@ -56,15 +56,6 @@ export interface TaskDriverComponents {
   readonly objects: ObjectSocketSupport;
   readonly host: TaskHost;
 }
-
-/** What the driver has to know of a task as long as its files are there. */
-interface KnownTask {
-  /** Its secrets must not be in its results, and its artifacts must not be removed. */
-  readonly spec: Pick<ServiceSpec, 'blobs' | 'sealed'> & Partial<Pick<ServiceSpec, 'objects'>>;
-}
-
-/** What a runtime keeps. An earlier version wrote no `spec`. */
-type StoredNote = TaskNote & Partial<KnownTask>;
 
 /** It has succeeded while the node was off, and its output files are not stored yet. */
 interface UnreadTask {
@@ -180,6 +171,18 @@ export class TaskDriver {
     this.#take({ type: 'diskFull' });
   }
 
+  get running() {
+    return [...this.#core.active].map(([id, { note, runtime }]) => ({
+      id,
+      declaredBytes: note.need.diskBytes,
+      runtime: this.#runtime(runtime),
+    }));
+  }
+
+  diskChecked(verdict: DiskVerdict): void {
+    this.#take({ type: 'diskChecked', verdict });
+  }
+
   /** Services may have freed room. */
   roomChanged(): void {
     if (this.#core.isAnyWaiting) this.#take({ type: 'timePassed' });
@@ -218,31 +221,14 @@ export class TaskDriver {
     this.#reporter.changed(this.#active.size > 0);
   }
 
-  /** Notes store wall-clock time, because the monotonic clock restarts with the process. */
-  #writeNote(note: TaskNote, { spec: { blobs, objects, sealed } }: Assignment): string {
-    const startedMs = this.#components.clock.nowMs();
-    return JSON.stringify({
-      ...note,
-      startedMs,
-      spec: { blobs, objects, sealed },
-    } satisfies StoredNote);
-  }
-
-  #readNote(id: string, text: string): TaskNote {
-    const { clock } = this.#components;
-    const { spec, ...note } = JSON.parse(text) as StoredNote; // this node has written it
-    if (spec) this.#known.set(id, { spec });
-    const ranMs = Math.max(0, clock.nowMs() - note.startedMs);
-    return { ...note, startedMs: clock.elapsedMs() - ranMs };
-  }
-
   /** A runtime that does not answer has no tasks, as far as this node knows. */
   async #find(runtime: Runtime, unread: UnreadTask[]): Promise<FoundTask[]> {
     const found: FoundTask[] = [];
     const listed = await runtime.list().catch(() => []);
     for (const { exitCode, id, note: text, running: isRunning } of listed) {
       if (text === undefined) continue;
-      const note = this.#readNote(id, text);
+      const { spec, ...note } = readNote(this.#components.clock, text);
+      if (spec) this.#known.set(id, { spec });
       const exit = {
         exitCode,
         reason: exitCode === null ? WAS_OFF : `exited with code ${exitCode}`,
@@ -311,7 +297,7 @@ export class TaskDriver {
       const runtime = this.#runtime(declared.spec.runtime);
       this.#active.set(id, new AbortController());
       const prepared = await this.#objects.prepare(request);
-      await runtime.start({ ...prepared, note: this.#writeNote(note, declared) });
+      await runtime.start({ ...prepared, note: writeNote(this.#components.clock, note, declared) });
       return { type: 'started', id };
     } catch (error) {
       this.#active.delete(id);

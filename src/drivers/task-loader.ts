@@ -2,6 +2,7 @@
  * Loads what runs tasks when a node gets its first one. A node that has never had a task loads none
  * of it.
  */
+import type { DiskVerdict } from '../core/agent/disk-pressure.ts';
 import type { FileBlob } from '../core/model/artifact.ts';
 import type { TaskOrders } from '../core/model/task-messages.ts';
 import type { LogQuery } from '../ports/runtime.ts';
@@ -58,6 +59,14 @@ export class TaskLoader {
   /** The files of ended tasks make room. */
   diskFull(): void {
     this.#driver?.diskFull();
+  }
+
+  get running(): TaskDriver['running'] {
+    return this.#driver?.running ?? [];
+  }
+
+  diskChecked(verdict: DiskVerdict): void {
+    this.#driver?.diskChecked(verdict);
   }
 
   /** Services may have freed room. */

@@ -1,7 +1,9 @@
 /** Measures the capacity and the load of the machine. */
+import type { DiskCapacity, DiskUse } from '../core/agent/disk-pressure.ts';
 import type { NodeUse } from '../core/model/node-use.ts';
 import type { ResourceUse } from '../core/model/self-organising.ts';
 import type { Position } from '../core/model/service.ts';
+import type { WritablePlace } from './runtime.ts';
 
 export type GpuVendor = 'nvidia' | 'amd' | 'intel';
 
@@ -18,7 +20,17 @@ export interface MachineInventory {
   readonly gpu: GpuVendor | null;
 }
 
+/** Measures the disk of the data directory. */
+export interface DiskMeter {
+  /** Cheap. Both sizes are infinite if they cannot be measured. */
+  space(): DiskCapacity;
+  /** Walks the folders, which may take long. Relative paths begin at the data directory. */
+  measure(places: readonly WritablePlace[]): Promise<DiskUse>;
+}
+
 export interface Meter {
+  /** Missing on simulated nodes, whose instances have no files. */
+  readonly disk?: DiskMeter;
   inventory(): Promise<MachineInventory>;
   /** The share of all cores in use since the last call, 0 to 1. Cheap: called at every report. */
   load(): number;

@@ -208,6 +208,14 @@ export interface InstanceUse {
   readonly memoryBytes: number;
 }
 
+/** Where an instance stores files on this machine. */
+export interface WritablePlace {
+  /** A folder. With `bytes`, any path on the same disk. */
+  readonly path: string;
+  /** Set if the runtime knows the size. */
+  readonly bytes?: number;
+}
+
 /** The files of an instance as tar archives. Relative paths begin at its working directory. */
 export interface InstanceArchives {
   isFolder(path: string): Promise<boolean>;
@@ -247,6 +255,8 @@ export interface Runtime {
   execute(assignment: Assignment, request: CommandRequest): Promise<RunningCommand>;
   /** Null if the instance does not run. */
   measure(id: string): Promise<InstanceUse | null>;
+  /** Also of a stopped instance. Without its volumes, host folders and output. */
+  writablePlaces?(id: string): Promise<readonly WritablePlace[]>;
   /** For instances that may lack `sh` or `tar`. `signal` ends the copies. */
   archives?(id: string, signal: AbortSignal): Promise<InstanceArchives>;
   stop(id: string, graceMs: number): Promise<void>;

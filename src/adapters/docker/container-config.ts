@@ -15,7 +15,7 @@ import { type Endpoint, endpointOf, endpointSchema } from '../../core/model/mess
 import { requirePath, toAbsolutePath } from '../../core/model/paths.ts';
 import { type ImageLogin, isForProgram } from '../../core/model/secrets.ts';
 import type { PortSpec, ServiceSpec } from '../../core/model/service.ts';
-import type { StageRequest, StartRequest } from '../../ports/runtime.ts';
+import type { FoundInstance, StageRequest, StartRequest } from '../../ports/runtime.ts';
 import type { SecretFolder } from '../../ports/secret-files.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import { devicesOf } from './container-devices.ts';
@@ -267,7 +267,7 @@ function digestsOfVariables({ sealed }: ContainerSpec): string {
   return (variables ?? []).map(({ digest }) => digest).join();
 }
 
-export function noteOf(labels: ContainerLabels): Pick<StartRequest, 'note'> {
+function noteOf(labels: ContainerLabels): Pick<StartRequest, 'note'> {
   const note = labels?.[NOTE_LABEL];
   return note === undefined ? {} : { note };
 }
@@ -326,4 +326,8 @@ function portVariables(ports: readonly PublishedPort[]): Record<string, string> 
     variables[`PORT_${name.toUpperCase().replaceAll('-', '_')}`] = String(container);
   }
   return variables;
+}
+
+export function describeLabels(labels: ContainerLabels): Pick<FoundInstance, 'endpoints' | 'note'> {
+  return { endpoints: endpointsOf(labels), ...noteOf(labels) };
 }

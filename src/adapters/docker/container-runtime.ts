@@ -40,15 +40,13 @@ import type {
 } from '../../ports/runtime.ts';
 import { ContainerCommands, type EndProcesses } from './container-commands.ts';
 import {
-  type ContainerLabels,
   containerConfig,
   containerName,
-  endpointsOf,
+  describeLabels,
   IMAGE_VOLUMES_LABEL,
   INSTANCE_LABEL,
   imageRequestOf,
   NODE_LABEL,
-  noteOf,
 } from './container-config.ts';
 import { ContainerCreator } from './container-creator.ts';
 import { DEVICE_GROUP } from './container-devices.ts';
@@ -271,6 +269,12 @@ export class ContainerRuntime implements Runtime {
     return phase === 'running' ? measureContainer(this.#engine.calls, containerId) : null;
   }
 
+  async writablePlaces(id: string) {
+    const { writablePlacesOf } = await import('./container-use.ts');
+    await this.#reachEngine();
+    return writablePlacesOf(this.#engine.calls, containerName(this.#node, id));
+  }
+
   async archives(id: string, signal: AbortSignal) {
     const { openArchives } = await import('./container-archives.ts');
     return openArchives(this.#engine.calls, this.#instances.runningContainerOf(id), signal);
@@ -389,8 +393,4 @@ export class ContainerRuntime implements Runtime {
     this.#instances.started(instance);
     return instance.endpoints;
   }
-}
-
-function describeLabels(labels: ContainerLabels): Pick<FoundInstance, 'endpoints' | 'note'> {
-  return { endpoints: endpointsOf(labels), ...noteOf(labels) };
 }

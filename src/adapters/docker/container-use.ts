@@ -1,6 +1,6 @@
 /** Asks the engine what a container uses (R17 of ports/runtime.ts). */
 import * as z from 'zod/mini';
-import type { InstanceUse } from '../../ports/runtime.ts';
+import type { InstanceUse, WritablePlace } from '../../ports/runtime.ts';
 import { type EngineCalls, parseReply, succeeded } from './engine-http.ts';
 
 const amount = z._default(z.number(), 0);
@@ -27,4 +27,31 @@ export async function measureContainer(
   const cachedBytes = memory.stats?.total_inactive_file || memory.stats?.inactive_file || 0;
   const memoryBytes = Math.max(0, memory.usage - cachedBytes);
   return { cpuMs: cpu.cpu_usage.total_usage / 1e6, memoryBytes };
+}
+
+/** GET /containers/{id}/json?size=true */
+const sizeSchema = z.looseObject({
+  SizeRw: z.nullish(z.number()),
+  GraphDriver: z.nullish(z.looseObject({ Data: z.nullish(z.record(z.string(), z.string())) })),
+  ResolvConfPath: z._default(z.string(), ''),
+  Mounts: z.nullish(
+    z.array(z.looseObject({ Type: z.string(), Source: z._default(z.string(), '') })),
+  ),
+});
+
+/** The writable layer of the container, and the volumes that the engine has created for it. */
+export async function writablePlacesOf(
+  engine: EngineCalls,
+  container: string,
+): Promise<readonly WritablePlace[]> {
+  const path = `/containers/${container}/json`;
+  const reply = await engine.call({ method: 'GET', path, query: { size: 'true' } });
+  if (reply.status === 404) return [];
+  const found = parseReply(sizeSchema, succeeded(reply).text);
+  const layer = found.GraphDriver?.Data?.UpperDir ?? found.ResolvConfPath;
+  const volumes = (found.Mounts ?? []).filter(({ Source, Type }) => Type === 'volume' && Source);
+  return [
+    { path: layer, bytes: Math.max(0, found.SizeRw ?? 0) },
+    ...volumes.map(({ Source }) => ({ path: Source })),
+  ];
 }

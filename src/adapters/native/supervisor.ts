@@ -203,6 +203,11 @@ export class NativeRuntime implements Runtime {
     return measureRun(this.#instances.get(id)?.run, marks(this.#init.nodeUid, this.name, id));
   }
 
+  async writablePlaces(id: string) {
+    const path = this.#instances.get(id)?.folders.work;
+    return path === undefined ? [] : [{ path }];
+  }
+
   stop(id: string, graceMs: number): Promise<void> {
     this.#expectEnd(id);
     return this.#queue.run(id, () => this.#end(id, graceMs));

@@ -100,6 +100,11 @@ export class WasmTasks implements Runtime {
     });
   }
 
+  async writablePlaces(id: string) {
+    const path = this.#tasks.get(id)?.folders.work;
+    return path === undefined ? [] : [{ path }];
+  }
+
   stop(id: string): Promise<void> {
     return this.#queue.run(id, () => this.#kill(id));
   }

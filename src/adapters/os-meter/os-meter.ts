@@ -11,7 +11,7 @@ import { LOAD_MAX_PERCENT, type NodeUse } from '../../core/model/node-use.ts';
 import type { ResourceUse } from '../../core/model/self-organising.ts';
 import type { Position } from '../../core/model/service.ts';
 import { readField } from '../../formats/proc-fields.ts';
-import type { MachineInventory, Meter } from '../../ports/meter.ts';
+import type { DiskMeter, MachineInventory, Meter } from '../../ports/meter.ts';
 import { findGpu } from './find-gpu.ts';
 import type { GpuMeter } from './gpu-meter.ts';
 import type { LoadFile } from './load-file.ts';
@@ -81,12 +81,22 @@ export class OsMeter implements Meter {
     };
   }
 
+  readonly disk: DiskMeter = {
+    space: () => {
+      try {
+        const stats = statfsSync(this.#directory);
+        const totalBytes = stats.blocks * stats.bsize || Number.POSITIVE_INFINITY;
+        return { freeBytes: freeBytesOf(stats), totalBytes };
+      } catch {
+        return { freeBytes: Number.POSITIVE_INFINITY, totalBytes: Number.POSITIVE_INFINITY };
+      }
+    },
+    measure: async (places) =>
+      (await import('./disk-use.ts')).measurePlaces(this.#directory, places),
+  };
+
   freeDiskBytes(): number {
-    try {
-      return freeBytesOf(statfsSync(this.#directory));
-    } catch {
-      return Number.POSITIVE_INFINITY;
-    }
+    return this.disk.space().freeBytes;
   }
 
   load(): number {

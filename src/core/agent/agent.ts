@@ -191,6 +191,9 @@ export class Agent {
       case 'firewallRestored':
         this.#resources.firewallRestoredAtMs = nowMs;
         return;
+      case 'diskChecked':
+        this.#lifecycle.diskVerdict = input.verdict;
+        return;
       case 'uplinkOpened':
         this.#absence.end();
         this.#parent.linkOpened(input.session, nowMs);
@@ -253,6 +256,8 @@ export class Agent {
 
   #restore(input: Extract<AgentInput, { type: 'restored' }>, nowMs: number): void {
     const saved = input.saved ?? NOTHING_STORED;
+    if (input.diskStops)
+      this.#lifecycle.diskVerdict = { warnings: new Map(), stops: input.diskStops };
     const { instances, strays } = restoreInstances(saved, input, nowMs);
     for (const [id, instance] of instances) {
       this.#instances.set(id, instance);

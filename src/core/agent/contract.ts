@@ -17,6 +17,7 @@ import type { Position, RuntimeName } from '../model/service.ts';
 import type { ResourceVector } from '../model/summary.ts';
 import type { TaskReport } from '../model/task-messages.ts';
 import type { VolumeReport } from '../model/volume-ids.ts';
+import type { DiskVerdict } from './disk-pressure.ts';
 import type { StoredAssignments } from './stored-assignments.ts';
 
 /** An instance that a runtime still has from before tendril started. */
@@ -49,6 +50,7 @@ export type AgentInput =
       readonly found: readonly RecoveredInstance[];
       readonly startCrashes?: ReadonlyMap<string, number>;
       readonly unready?: ReadonlySet<string>;
+      readonly diskStops?: DiskVerdict['stops'];
     }
   /** Saves finish in the order of their `saveAssignments`. */
   | { readonly type: 'assignmentsSaved'; readonly epoch: string; readonly version: number }
@@ -134,6 +136,8 @@ export type AgentInput =
   | { readonly type: 'diskMeasured'; readonly freeBytes: number }
   /** Another program had removed or changed the firewall rules of the node, and they are back. */
   | { readonly type: 'firewallRestored' }
+  /** Replaces the verdict before it. */
+  | { readonly type: 'diskChecked'; readonly verdict: DiskVerdict }
   /** All devices of the node, with their users. */
   | { readonly type: 'devicesChanged'; readonly devices: readonly DeviceReport[] }
   /** A device of the instance has disappeared. */

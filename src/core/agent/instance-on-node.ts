@@ -45,6 +45,7 @@ export class InstanceOnNode {
   restartReason = '';
   /** What this node cannot do for it. */
   warning = '';
+  #diskWarning = '';
   /** How often in a row tendril crashed while it started this instance. */
   startCrashes = 0;
   /**
@@ -134,7 +135,14 @@ export class InstanceOnNode {
 
   /** Reported as long as it runs. */
   get notice(): string {
-    return [this.restartReason, this.warning].filter(Boolean).join('; ');
+    return [this.restartReason, this.warning, this.#diskWarning].filter(Boolean).join('; ');
+  }
+
+  /** `warning`: empty while its files are within `resources.disk`. */
+  reportDiskUse(warning: string): void {
+    if (warning === this.#diskWarning) return;
+    this.#diskWarning = warning;
+    if (this.isReady) this.reportUsage(this.#report.usage);
   }
 
   /** Whether users can be sent to it. */

@@ -7,12 +7,15 @@
  * state of its instance) and E8 (volumes have one instance at a time).
  */
 
+import { limits } from '../base/limits.ts';
 import type { Random } from '../base/prng.ts';
 import { overlaps, writableFoldersOf } from '../model/host-folders.ts';
+import { reportedReason } from '../model/messages.ts';
 import { hasState, volumeOwner } from '../model/volume.ts';
 import type { AgentInput, EmitEffect, RecoveredInstance } from './contract.ts';
 import { CrashedStarts } from './crashed-starts.ts';
 import type { DesiredState } from './desired-state.ts';
+import type { DiskVerdict } from './disk-pressure.ts';
 import { HealthChecks } from './health.ts';
 import { applyChangesInPlace } from './in-place-changes.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
@@ -40,6 +43,7 @@ export class InstanceLifecycle {
   readonly #emit: EmitEffect;
   readonly #health: HealthChecks;
   readonly #crashedStarts = new CrashedStarts();
+  diskVerdict: DiskVerdict = { warnings: new Map(), stops: new Map() };
 
   constructor(components: LifecycleComponents) {
     this.#components = components;
@@ -70,6 +74,7 @@ export class InstanceLifecycle {
       this.staging.beginWhenDue(instance, nowMs); // E9
       return;
     }
+    if (this.#followDiskVerdict(instance, nowMs)) return;
     if (instance.lostDevice !== null && instance.isProcessRunning) {
       this.#failed(instance, null, instance.lostDevice, nowMs);
       this.#stop(instance);
@@ -85,6 +90,18 @@ export class InstanceLifecycle {
     const mustWait =
       this.#crashedStarts.mustWait(instance, nowMs) || this.#areVolumesInUse(instance);
     if (isStartDue && !mustWait) this.#start(instance, nowMs);
+  }
+
+  /** Returns whether the instance has to stay stopped (DK4). */
+  #followDiskVerdict(instance: InstanceOnNode, nowMs: number): boolean {
+    instance.reportDiskUse(this.diskVerdict.warnings.get(instance.id) ?? '');
+    const reason = this.diskVerdict.stops.get(instance.id);
+    if (reason === undefined) return false;
+    const { isProcessRunning } = instance;
+    if (isProcessRunning || instance.report.reason !== reportedReason(reason))
+      this.#failed(instance, null, reason, nowMs);
+    if (isProcessRunning) this.#stop(instance, limits.diskStopGraceMs);
+    return true;
   }
 
   /** E8. */
@@ -114,6 +131,7 @@ export class InstanceLifecycle {
         wakeMs = Math.min(wakeMs, this.staging.nextAttemptMs(instance));
         continue;
       }
+      if (this.diskVerdict.stops.has(instance.id)) continue;
       if (this.#areVolumesInUse(instance) || isHeldByMigration(instance)) continue;
       wakeMs = Math.min(wakeMs, this.#health.nextCheckMs(instance));
       if (this.#crashedStarts.mustWait(instance, nowMs))
@@ -262,10 +280,11 @@ export class InstanceLifecycle {
   }
 
   /** Its files and logs stay. */
-  #stop(instance: InstanceOnNode): void {
+  #stop(instance: InstanceOnNode, maxGraceMs = Number.POSITIVE_INFINITY): void {
     const { runtime, stopGrace } = instance.assignment.spec;
     instance.isBusy = true;
-    this.#emit({ type: 'stopInstance', id: instance.id, runtime, graceMs: stopGrace });
+    const graceMs = Math.min(stopGrace, maxGraceMs);
+    this.#emit({ type: 'stopInstance', id: instance.id, runtime, graceMs });
   }
 
   #end(instance: InstanceOnNode, nowMs: number): void {

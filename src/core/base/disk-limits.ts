@@ -9,4 +9,15 @@ export const diskLimits = {
   reserveMaxBytes: 256 * 1024 * 1024,
   /** With fewer free inodes than this, a disk counts as full. Protects against many empty files. */
   freeInodesMin: 64,
+  /**
+   * A disk is low with less free space than a tenth of its size, or than this. Then the node stops
+   * what grows beyond its limit. Protects the log and the other services.
+   */
+  lowDiskMaxBytes: 512 * 1024 * 1024,
+  /** The grace period of such a stop, at most. Protects against a program that keeps writing. */
+  diskStopGraceMs: 10_000,
+  /** Time to measure one folder. Protects the checks of the other instances. */
+  diskMeasureMs: 120_000,
+  /** Disk quotas of namespaces that a child knows. Protects its memory. */
+  diskQuotas: 2_000,
 } as const;

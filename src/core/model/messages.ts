@@ -21,6 +21,7 @@ import { limits } from '../base/limits.ts';
 import { SERVER_ADDRESS_FORM } from '../base/urls.ts';
 import { accessOrdersSchema } from './access.ts';
 import { tolerant } from './compatibility.ts';
+import { diskQuotasSchema } from './disk-quotas.ts';
 import { formationReportSchema, formationSchema } from './formation.ts';
 import { gossipAddressSchema, gossipSettingsSchema } from './gossip.ts';
 import { INSTANCE_STATES } from './instance-state.ts';
@@ -305,6 +306,8 @@ export const desiredSchema = z.strictObject({
   imageRetentionMs: z.optional(
     z.nullable(z.int().check(z.minimum(0), z.maximum(limits.cleanupMs))),
   ),
+  /** Changed `disk` quotas of the namespaces that run there. Sent again in each session. */
+  diskQuotas: z.optional(diskQuotasSchema),
   /** Asks for the next part of the hello. Such a message changes nothing else. */
   nextPart: z.optional(z.literal(true)),
   /** All replicas of the parent take a hello in parts. For clusters with the feature `scale`. */

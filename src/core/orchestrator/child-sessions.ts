@@ -6,6 +6,7 @@
  *      would stop newer instances, and start stopped ones again.
  */
 
+import { scopeOfInstance } from '../access/scopes.ts';
 import { must } from '../base/assert.ts';
 import { hasFeature } from '../model/features.ts';
 import type { DesiredMessage, Hello, Report, UpMessage } from '../model/messages.ts';
@@ -289,9 +290,12 @@ export class ChildSessions {
     );
     const abilities = { canLimit: hasFeature(link.software, 'access'), canReplace, canWithdraw };
     const context = { session, news, isAnswer, heartbeatMs, ...abilities, cluster };
-    for (const message of desiredSince(state, member, known, context))
-      this.#context.emit({ type: 'sendToChild', child, message });
+    const messages = desiredSince(state, member, known, context);
+    for (const message of messages) this.#context.emit({ type: 'sendToChild', child, message });
     link.sentVersion = member.version;
+    if (isGreeting) this.#context.diskQuotas.sendAll(child);
+    else
+      for (const { set } of messages) this.#context.diskQuotas.sendFor(child, set, scopeOfInstance);
   }
 
   /**
@@ -325,6 +329,7 @@ export class ChildSessions {
     const { feed, nowMs, observations, state } = this.#context;
     const isFormed = state.formations.own !== null;
     if (isFormed) this.#context.gossip.timePassed();
+    this.#context.diskQuotas.timePassed();
     for (const child of this.#hellos.takeOverdue(nowMs)) this.#disconnect(child);
     for (const [child, link] of observations.children) {
       if (isFormed) this.#sendFormationWhenDue(child, link);

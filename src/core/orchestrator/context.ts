@@ -9,6 +9,7 @@ import { ChangeFeed } from './change-feed.ts';
 import type { NewEvent } from './changes.ts';
 import { ClusterGossip } from './cluster-gossip.ts';
 import type { OrchestratorEffect, OrchestratorInit } from './contract.ts';
+import { DiskQuotaSender } from './disk-quota-sender.ts';
 import { isSilent } from './failure-detection.ts';
 import { GroupFeatures } from './group-features.ts';
 import { NodeUses } from './node-uses.ts';
@@ -35,6 +36,7 @@ export class OrchestratorContext {
   readonly observations: Observations;
   readonly feed = new ChangeFeed();
   readonly features = new GroupFeatures(this);
+  readonly diskQuotas = new DiskQuotaSender(this);
   readonly budget: StepBudget;
   readonly users: UserContext;
   /** What a cluster reports about the tasks of its parent. */

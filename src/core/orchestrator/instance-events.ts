@@ -70,6 +70,9 @@ function updateCause(service: ServiceRecord): string {
   return `update to version ${service.generation}`;
 }
 
+/** A warning that comes and goes gets one event in this time. */
+const SAME_WARNING_MS = 3_600_000;
+
 /** Adds the events for the differences between two reports. */
 export function noteReport(
   context: OrchestratorContext,
@@ -87,11 +90,18 @@ export function noteReport(
     before.ready === ready &&
     before.restarts === restarts &&
     before.node === node;
-  if (state === 'RUNNING' && !isKnown)
+  const message = `${ready === false ? 'not ready' : 'running'} on ${where}${reason === '' ? '' : `: ${reason}`}`;
+  // A warning can also begin while the instance runs, for example about its disk use.
+  const hasNewWarning =
+    ready !== false &&
+    reason !== '' &&
+    reason !== before?.reason &&
+    !context.hasEvent({ subject, message }, context.nowMs - SAME_WARNING_MS);
+  if (state === 'RUNNING' && (!isKnown || hasNewWarning))
     context.addEvent({
       level: reason === '' ? 'info' : 'warning',
       subject,
-      message: `${ready === false ? 'not ready' : 'running'} on ${where}${reason === '' ? '' : `: ${reason}`}`,
+      message,
     });
   if (state === 'REFUSED' || (state === 'FAILED' && !hasFailed))
     context.addEvent({ level: 'warning', subject, message: `${state} on ${where}: ${reason}` });

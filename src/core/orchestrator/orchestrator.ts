@@ -341,6 +341,7 @@ export class Orchestrator {
 
   #uplinkOpened(session: string): void {
     this.#parentReport.sessionOpened();
+    this.#context.diskQuotas.ofParent.clear();
     const hello = this.#parent.opened(session, () => this.#statusForParent(), this.#context.nowMs);
     if (!hello) return;
     const software = this.#context.features.announce();
@@ -352,6 +353,7 @@ export class Orchestrator {
   #desiredReceived(message: DesiredMessage): void {
     const problem = this.#parent.received(message);
     this.#context.isParentConnected = problem === null;
+    if (problem === null) this.#context.diskQuotas.ofParent.change(message.diskQuotas ?? []);
     if (message.siblings && problem === null) this.#siblings.received(message.siblings);
     if (message.formation && problem === null)
       this.#formationRounds.formationReceived(message.formation);

@@ -2,6 +2,7 @@
  * The messages between this orchestrator and its children about tasks. After a hello, a child gets
  * everything that it should know again. So a message that was lost with a session does no harm.
  */
+import { scopeOfAttempt } from '../access/scopes.ts';
 import { limits } from '../base/limits.ts';
 import type { PeerReport } from '../model/peer-report.ts';
 import type { TaskOrders, TaskReport, TaskWork } from '../model/task-messages.ts';
@@ -107,6 +108,7 @@ export class TaskSessions {
         child,
         message: { ...message, tasks: { ...tasks, works } },
       });
+      context.diskQuotas.sendFor(child, tasks.start, scopeOfAttempt);
     }
   }
 

@@ -153,6 +153,22 @@ describe('the tasks of a node', () => {
     expect(node.did.slice(2)).toEqual(['removeTask a.0.1']);
   });
 
+  it('fails a task that is stopped for its disk use, and removes its files once recorded', () => {
+    const node = new Node();
+    node.lease('a.0.1', 'b.0.1');
+    for (const id of ['a.0.1', 'b.0.1']) node.take({ type: 'started', id });
+    const [stops, warnings] = [new Map([['a.0.1', 'too large']]), new Map([['b.0.1', 'large']])];
+    node.take({ type: 'diskChecked', verdict: { stops, warnings } });
+    node.take({ type: 'ended', id: 'a.0.1', exit: { ...DONE, exitCode: null, reason: 'stopped' } });
+    node.take({ type: 'ended', id: 'b.0.1', exit: DONE });
+    expect([...node.core.reports.values()]).toMatchObject([
+      { outcome: 'failed', reason: 'too large' },
+      { outcome: 'succeeded', reason: 'exited with code 0; large' },
+    ]);
+    node.order({ recorded: ['a.0.1', 'b.0.1'] });
+    expect(node.did.slice(2)).toEqual(['stopTask a.0.1', 'removeTask a.0.1']);
+  });
+
   it('keeps the output of the last tasks', () => {
     const node = new Node();
     for (const id of ['a.0.1', 'b.0.1', 'c.0.1']) {

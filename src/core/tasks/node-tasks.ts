@@ -5,6 +5,8 @@
  */
 import { scopeOfAttempt } from '../access/scopes.ts';
 import { hasOtherTenant, OTHER_TENANT, type Tenant } from '../access/tenants.ts';
+import type { DiskVerdict } from '../agent/disk-pressure.ts';
+import { limits } from '../base/limits.ts';
 import { add, fits, largestOf, requirementOf, subtract, ZERO } from '../capacity/vectors.ts';
 import type { FileBlob } from '../model/artifact.ts';
 import { type Assignment, reportedReason } from '../model/messages.ts';
@@ -56,6 +58,7 @@ export type NodeTaskInput =
   | { readonly type: 'ended'; readonly id: string; readonly exit: TaskExit }
   /** The files of ended tasks whose results are recorded make room. */
   | { readonly type: 'diskFull' }
+  | { readonly type: 'diskChecked'; readonly verdict: DiskVerdict }
   | { readonly type: 'timePassed' };
 
 export type NodeTaskEffect =
@@ -89,7 +92,9 @@ interface ActiveTask {
   readonly note: TaskNote;
   isStarting: boolean;
   hasExited?: true;
-  stopping: 'cancelled' | 'timedOut' | null;
+  stopping: 'cancelled' | 'timedOut' | 'diskLow' | null;
+  /** Why it is stopped for its disk use, or a warning about that use. */
+  diskNotice?: string | undefined;
 }
 
 export interface NodeTasksInit {
@@ -108,6 +113,8 @@ export class NodeTasks {
   readonly #reports = new Map<string, TaskReport>();
   /** Ended tasks whose output is still there, oldest first. */
   readonly #outputs = new Map<string, RuntimeName>();
+  /** Tasks that were stopped for their disk use. Their files go once the result is recorded. */
+  readonly #oversized = new Set<string>();
   #effects: NodeTaskEffect[] = [];
   #used = ZERO;
   /** The largest use in the last period, and in the present one. */
@@ -135,6 +142,10 @@ export class NodeTasks {
     return [...this.#active].map(([id, { runtime }]) => ({ scope: scopeOfAttempt(id), runtime }));
   }
 
+  get active(): ReadonlyMap<string, Pick<ActiveTask, 'note' | 'runtime'>> {
+    return this.#active;
+  }
+
   /** The paths of the output files of an active task. */
   outputsOf(id: string): readonly string[] | undefined {
     return this.#active.get(id)?.note.outputs;
@@ -157,6 +168,10 @@ export class NodeTasks {
     this.#effects = [];
     this.#handle(nowMs, input);
     this.#endLateTasks(nowMs);
+    for (const id of this.#oversized) {
+      const runtime = this.#outputs.get(id);
+      if (runtime && !this.#reports.has(id)) this.#removeOutput(id, runtime);
+    }
     this.#startWaiting(nowMs);
     this.#noteUse(nowMs);
     return this.#effects;
@@ -208,6 +223,9 @@ export class NodeTasks {
         for (const [ended, runtime] of this.#outputs)
           if (!this.#reports.has(ended)) this.#removeOutput(ended, runtime);
         return;
+      case 'diskChecked':
+        this.#followDiskVerdict(input.verdict);
+        return;
       case 'timePassed':
         return;
     }
@@ -239,7 +257,15 @@ export class NodeTasks {
     for (const id of recorded) if (this.#reports.get(id)?.outcome) this.#reports.delete(id);
   }
 
-  #stop(id: string, why: 'cancelled' | 'timedOut'): void {
+  #followDiskVerdict({ stops, warnings }: DiskVerdict): void {
+    for (const [id, task] of this.#active) {
+      if (task.stopping !== null || task.hasExited) continue;
+      task.diskNotice = stops.get(id) ?? warnings.get(id);
+      if (stops.has(id)) this.#stop(id, 'diskLow');
+    }
+  }
+
+  #stop(id: string, why: NonNullable<ActiveTask['stopping']>): void {
     if (why === 'cancelled') this.#reports.delete(id);
     this.#waiting.delete(id);
     const task = this.#active.get(id);
@@ -249,8 +275,12 @@ export class NodeTasks {
     if (!isStopping && !task.isStarting) this.#emitStop(id, task);
   }
 
-  #emitStop(id: string, { note, runtime }: ActiveTask): void {
-    this.#effects.push({ type: 'stopTask', id, runtime, graceMs: note.graceMs });
+  #emitStop(id: string, { note, runtime, stopping }: ActiveTask): void {
+    const graceMs = Math.min(
+      note.graceMs,
+      stopping === 'diskLow' ? limits.diskStopGraceMs : Infinity,
+    );
+    this.#effects.push({ type: 'stopTask', id, runtime, graceMs });
   }
 
   #endLateTasks(nowMs: number): void {
@@ -291,16 +321,19 @@ export class NodeTasks {
   }
 
   #ended(nowMs: number, id: string, exit: TaskExit): void {
-    const { exitCode, output, outputs, reason } = exit;
+    const { exitCode, output, outputs } = exit;
     const task = this.#release(id);
     if (!task) return;
     this.#keepOutput(id, task.runtime);
     if (task.stopping === 'cancelled') return;
     const isComplete = exitCode === 0 && (outputs || !task.note.outputs);
     const outcome = exitCode === null ? 'interrupted' : isComplete ? 'succeeded' : 'failed';
+    const isForDisk = task.stopping === 'diskLow';
+    if (isForDisk) this.#oversized.add(id);
+    const reason = [isForDisk ? '' : exit.reason, task.diskNotice].filter(Boolean).join('; ');
     const isLate = task.stopping === 'timedOut';
     this.#report(id, {
-      outcome: isLate ? 'timedOut' : outcome,
+      outcome: isLate ? 'timedOut' : isForDisk ? 'failed' : outcome,
       exitCode: exitCode ?? undefined,
       reason: isLate ? `it ran for more than ${(task.note.timeoutMs ?? 0) / 1_000} s` : reason,
       output,
@@ -334,6 +367,7 @@ export class NodeTasks {
 
   #removeOutput(id: string, runtime: RuntimeName): void {
     this.#outputs.delete(id);
+    this.#oversized.delete(id);
     this.#effects.push({ type: 'removeTask', id, runtime });
   }
 

@@ -1,0 +1,223 @@
+/**
+ * Decides when a node measures the files of its instances and tasks, which of them get a warning,
+ * and which one stops because the disk is nearly full (ADR 0050). A stop frees no space. It only
+ * ends the growth, so only a workload that grows is stopped.
+ *
+ *  DK3. A workload stops only if the disk is low, it is above its limit, and it has taken a good
+ *       part of the space that was recently left. Of those, the one furthest above stops.
+ *  DK4. A stopped workload stays stopped until there is room again, or it is within its limit.
+ *  DK5. While the free space does not change, a workload that is not new is measured only
+ *       every `IDLE_MS`.
+ */
+import { limits } from '../base/limits.ts';
+import { formatBytes, roundBytes } from '../base/quantity.ts';
+
+export interface DiskCapacity {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
+/** An instance or a task. */
+export interface DiskWorkload {
+  readonly id: string;
+  /** Its `resources.disk`. 0: it declares none. */
+  readonly declaredBytes: number;
+  /** The `disk` quota of its namespace, which is the limit of a workload that declares none. */
+  readonly quotaBytes: number | null;
+}
+
+export interface DiskUse {
+  readonly bytes: number;
+  /** The part of `bytes` that is on the disk of the data directory. */
+  readonly localBytes: number;
+}
+
+/** Reasons for people to read, by the id of the workload. */
+export interface DiskVerdict {
+  readonly warnings: ReadonlyMap<string, string>;
+  readonly stops: ReadonlyMap<string, string>;
+}
+
+/** The free space at one time, and what a workload had then. Null: it was not measured yet. */
+interface Baseline {
+  readonly freeBytes: number;
+  readonly localBytes: number | null;
+}
+
+interface Tracked {
+  workload: DiskWorkload;
+  use: DiskUse | null;
+  /** The checks since it has had a limit. */
+  checks: number;
+  /** Growth is counted from `older`. Every `BASELINE_MS`, `newer` takes its place. */
+  older: Baseline;
+  newer: Baseline;
+}
+
+const BASELINE_MS = 600_000;
+const IDLE_MS = 900_000;
+const MEASURE_MS = 5_000;
+/** A new workload is also measured at these checks. Most tasks end before the first of them. */
+const EARLY_CHECKS = [2, 4, 8, 16, 32];
+/** A pause lasts this many times as long as the measurement before it. */
+const PAUSE_FACTOR = { roomy: 100, urgent: 4 };
+/** Smaller changes of free space or of a workload's files do not count. */
+const NOISE_BYTES = 1024 * 1024;
+
+/** Below this free space, the disk is low. Stopped instances return at twice as much. */
+function lowBytesOf({ totalBytes }: DiskCapacity): number {
+  return Math.min(totalBytes / 10, limits.lowDiskMaxBytes);
+}
+
+export class DiskPressure implements DiskVerdict {
+  readonly warnings = new Map<string, string>();
+  readonly stops = new Map<string, string>();
+  readonly #tracked = new Map<string, Tracked>();
+  #space: DiskCapacity;
+  #baselineMs: number;
+  #isMeasuringAll = false;
+  #measured = { atMs: Number.NEGATIVE_INFINITY, tookMs: 0, freeBytes: 0, wasLow: false };
+
+  /** `nowMs`: from a clock that never goes back. `stopped`: ids from before a restart. */
+  constructor(nowMs: number, space: DiskCapacity, stopped: readonly string[]) {
+    this.#space = space;
+    this.#baselineMs = nowMs;
+    for (const id of stopped)
+      this.stops.set(id, `stopped because the disk is nearly full; ${this.#describeRoom()}`);
+  }
+
+  /** Takes the free space and all workloads. Returns the ids of those to measure now. */
+  check(nowMs: number, space: DiskCapacity, workloads: readonly DiskWorkload[]): readonly string[] {
+    this.#track(workloads);
+    this.#space = space;
+    if (space.freeBytes >= 2 * lowBytesOf(space)) this.stops.clear(); // DK4
+    // While the disk is low, growth adds up, so that a slow leak is found too.
+    if (!this.#isLow && nowMs - this.#baselineMs >= BASELINE_MS) this.#advanceBaselines(nowMs);
+    const limited = [...this.#tracked.values()].filter((one) => limitOf(one.workload) !== null);
+    this.#isMeasuringAll = this.#isDue(nowMs);
+    return limited
+      .filter(({ checks }) => this.#isMeasuringAll || EARLY_CHECKS.includes(checks))
+      .map(({ workload }) => workload.id);
+  }
+
+  /** `uses` lacks the workloads that could not be measured. */
+  measured(nowMs: number, tookMs: number, space: DiskCapacity, uses: ReadonlyMap<string, DiskUse>) {
+    // A change during the measurement has to cause another one, so keep the space from before.
+    if (this.#isMeasuringAll)
+      this.#measured = {
+        atMs: nowMs,
+        tookMs,
+        freeBytes: this.#space.freeBytes,
+        wasLow: this.#isLow,
+      };
+    this.#space = space;
+    for (const [id, use] of uses) {
+      const tracked = this.#tracked.get(id);
+      if (!tracked) continue;
+      tracked.use = use;
+      tracked.older = withUse(tracked.older, use, space);
+      tracked.newer = withUse(tracked.newer, use, space);
+      this.#judge(tracked);
+    }
+    if (this.#isLow && this.#isMeasuringAll) this.#stopWorst(nowMs);
+  }
+
+  get #isLow(): boolean {
+    return this.#space.freeBytes < lowBytesOf(this.#space);
+  }
+
+  /** DK5. */
+  #isDue(nowMs: number): boolean {
+    const { atMs, freeBytes, tookMs, wasLow } = this.#measured;
+    const pausedMs = nowMs - atMs;
+    const hasChanged = Math.abs(this.#space.freeBytes - freeBytes) >= NOISE_BYTES;
+    if (this.#isLow && !wasLow) return true;
+    const isAnyNew = [...this.#tracked.values()].some(({ checks }) => checks === 1);
+    if (this.#isLow && (hasChanged || isAnyNew)) return pausedMs >= tookMs * PAUSE_FACTOR.urgent;
+    return pausedMs >= Math.max(hasChanged ? MEASURE_MS : IDLE_MS, tookMs * PAUSE_FACTOR.roomy);
+  }
+
+  #track(workloads: readonly DiskWorkload[]): void {
+    const ids = new Set(workloads.map(({ id }) => id));
+    for (const table of [this.#tracked, this.warnings, this.stops])
+      for (const id of table.keys()) if (!ids.has(id)) table.delete(id);
+    // This is the free space of the check before, when a new workload had written nothing.
+    const first = { freeBytes: this.#space.freeBytes, localBytes: null };
+    for (const workload of workloads) {
+      const known = this.#tracked.get(workload.id);
+      const tracked = known ?? { workload, use: null, checks: 0, older: first, newer: first };
+      tracked.workload = workload;
+      if (limitOf(workload) !== null) tracked.checks += 1;
+      this.#tracked.set(workload.id, tracked);
+      this.#judge(tracked);
+    }
+  }
+
+  #judge(tracked: Tracked): void {
+    const { declaredBytes, id } = tracked.workload;
+    const excess = excessOf(tracked);
+    if (excess !== null && excess <= 0) this.stops.delete(id); // DK4
+    if (declaredBytes > 0 && (excess ?? 0) > 0)
+      this.warnings.set(id, `disk use exceeds ${describeLimit(tracked.workload)}`);
+    else this.warnings.delete(id);
+  }
+
+  /** DK3. */
+  #stopWorst(nowMs: number): void {
+    const lowBytes = lowBytesOf(this.#space);
+    const hasGrown = ({ older, use }: Tracked) =>
+      use !== null &&
+      use.localBytes - (older.localBytes ?? use.localBytes) >=
+        Math.max(NOISE_BYTES, Math.min(older.freeBytes, lowBytes) / 4);
+    const [worst] = [...this.#tracked.values()]
+      .filter((one) => (excessOf(one) ?? 0) > 0 && hasGrown(one))
+      .filter(({ workload }) => !this.stops.has(workload.id))
+      .sort((a, b) => (excessOf(b) ?? 0) - (excessOf(a) ?? 0));
+    if (!worst?.use) return;
+    const use = `it uses ${roundBytes(worst.use.bytes)}, above ${describeLimit(worst.workload)}`;
+    const reason = `stopped because the disk is nearly full: ${use}; ${this.#describeRoom()}`;
+    this.stops.set(worst.workload.id, reason);
+    // The disk stays low. Another workload stops only for what it writes from now on.
+    this.#advanceBaselines(nowMs);
+    this.#advanceBaselines(nowMs);
+  }
+
+  #advanceBaselines(nowMs: number): void {
+    this.#baselineMs = nowMs;
+    for (const tracked of this.#tracked.values()) {
+      tracked.older = tracked.newer;
+      const localBytes = limitOf(tracked.workload) === null ? null : tracked.use?.localBytes;
+      tracked.newer = { freeBytes: this.#space.freeBytes, localBytes: localBytes ?? null };
+    }
+  }
+
+  #describeRoom(): string {
+    return `it can run again when ${roundBytes(2 * lowBytesOf(this.#space))} is free`;
+  }
+}
+
+function limitOf({ declaredBytes, quotaBytes }: DiskWorkload): number | null {
+  return declaredBytes > 0 ? declaredBytes : quotaBytes;
+}
+
+function describeLimit({ declaredBytes, quotaBytes }: DiskWorkload): string {
+  return declaredBytes > 0
+    ? `resources.disk (${formatBytes(declaredBytes)})`
+    : `the disk quota of its namespace (${formatBytes(quotaBytes ?? 0)})`;
+}
+
+/** Null: it has no limit, or was not measured yet. */
+function excessOf({ use, workload }: Tracked): number | null {
+  const limit = limitOf(workload);
+  return use === null || limit === null ? null : use.bytes - limit;
+}
+
+/**
+ * A new instance may have an old volume. It cannot have written more than the disk has lost since
+ * the baseline, so the rest of its first measurement is no growth.
+ */
+function withUse(baseline: Baseline, { localBytes }: DiskUse, space: DiskCapacity): Baseline {
+  if (baseline.localBytes !== null) return baseline;
+  const lostBytes = Math.max(0, baseline.freeBytes - space.freeBytes);
+  return { ...baseline, localBytes: Math.max(0, localBytes - lostBytes) };
+}
