@@ -1,4 +1,4 @@
-/** A node tells a new volume from a lost one (E9). */
+/** A node tells a new volume from a lost one (E10). */
 import {
   cpSync,
   existsSync,

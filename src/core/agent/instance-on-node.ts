@@ -39,7 +39,7 @@ export class InstanceOnNode {
   migration: InstanceMigration | null = null;
   /** The download for this assignment, if it is running or has succeeded (staging.ts). */
   stage: { readonly assignment: Assignment; readonly isDone: boolean } | null = null;
-  /** Whether its last start has failed because a volume is missing (E9). */
+  /** Whether its last start has failed because a volume is missing (E10). */
   isVolumeMissing = false;
   /** Why it was restarted. */
   restartReason = '';

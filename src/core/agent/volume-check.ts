@@ -1,8 +1,8 @@
 /**
  * Decides whether an instance may start with what a node finds in the place of a volume.
  *
- *  E9. No instance starts on another folder in the place of a volume that has been used, unless an
- *      operator has accepted the loss of that volume.
+ *  E10. No instance starts on another folder in the place of a volume that has been used, unless an
+ *       operator has accepted the loss of that volume.
  */
 import type { KnownVolume } from '../model/volume-ids.ts';
 

@@ -1,4 +1,4 @@
-/** The ids of volumes in the log (R11). */
+/** The ids of volumes in the log (R12). */
 import { expect, test } from 'vitest';
 import { assignment } from '../agent/testing.ts';
 import type { VolumeReport } from '../model/volume-ids.ts';
@@ -49,6 +49,9 @@ test('only a missing volume can be given up, and data that returns in time is ke
   expect(site.request(accept)).toMatchObject({ error: { code: 'not_found' } });
   report(site, 'n1', data(X, 'missing'));
   expect(problems(site)).toEqual(['n1 missing']);
+  expect(site.core.eventsAfter(0)).toContainEqual(
+    expect.objectContaining({ level: 'warning', message: 'is missing on n1' }),
+  );
   site.request(accept);
   report(site, 'n1', data(X, 'missing'));
   expect(knownAt(site, 'n1')).toEqual([[{ name: 'data', id: X, isLost: true }]]);

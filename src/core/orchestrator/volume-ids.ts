@@ -1,7 +1,7 @@
 /**
  * Records the volumes that children report, and passes their ids down with assignments (ADR 0057).
  *
- *  R11. No instance gets a new volume in the place of one that has been used, unless an operator
+ *  R12. No instance gets a new volume in the place of one that has been used, unless an operator
  *       has accepted the loss, deleted the volume or removed its child.
  */
 import { isEqual } from '../base/equal.ts';
@@ -211,7 +211,7 @@ interface VolumeDemand {
   readonly isNew: boolean;
 }
 
-/** R11: why the instance has to wait for its data before it gets a place. Null: it need not. */
+/** R12: why the instance has to wait for its data before it gets a place. Null: it need not. */
 export function findAwaitedVolumes(
   state: OrchestratorState,
   { demand, isNew, place, service, spec }: VolumeDemand,
