@@ -5,14 +5,10 @@
 import { scopeOfAttempt, scopeOfInstance } from '../core/access/scopes.ts';
 import type { Agent } from '../core/agent/agent.ts';
 import type { AgentInput } from '../core/agent/contract.ts';
-import {
-  DiskPressure,
-  type DiskUse,
-  type DiskVerdict,
-  type DiskWorkload,
-} from '../core/agent/disk-pressure.ts';
+import { DiskPressure, type DiskWorkload } from '../core/agent/disk-pressure.ts';
 import { isEqual } from '../core/base/equal.ts';
 import { DiskQuotas } from '../core/model/disk-quotas.ts';
+import type { DiskUse, DiskVerdict } from '../core/model/disk-use.ts';
 import { volumeOwner } from '../core/model/volume.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { DiskMeter, Meter } from '../ports/meter.ts';

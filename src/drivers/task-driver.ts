@@ -4,11 +4,11 @@
  */
 
 import { InputQueue } from '../async/input-queue.ts';
-import type { DiskVerdict } from '../core/agent/disk-pressure.ts';
 import { must, unreachable } from '../core/base/assert.ts';
 import { limits } from '../core/base/limits.ts';
 import { ZERO } from '../core/capacity/vectors.ts';
 import type { FileBlob } from '../core/model/artifact.ts';
+import type { DiskVerdict } from '../core/model/disk-use.ts';
 import { CodedError, type ErrorCode } from '../core/model/errors.ts';
 import type { RuntimeName } from '../core/model/service.ts';
 import type { TaskOrders } from '../core/model/task-messages.ts';

@@ -2,8 +2,9 @@
  * Loads what runs tasks when a node gets its first one. A node that has never had a task loads none
  * of it.
  */
-import type { DiskVerdict } from '../core/agent/disk-pressure.ts';
+
 import type { FileBlob } from '../core/model/artifact.ts';
+import type { DiskVerdict } from '../core/model/disk-use.ts';
 import type { TaskOrders } from '../core/model/task-messages.ts';
 import type { LogQuery } from '../ports/runtime.ts';
 import type { ArtifactUser } from './artifact-loader.ts';

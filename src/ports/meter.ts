@@ -1,5 +1,5 @@
 /** Measures the capacity and the load of the machine. */
-import type { DiskCapacity, DiskUse } from '../core/agent/disk-pressure.ts';
+import type { DiskCapacity, DiskUse } from '../core/model/disk-use.ts';
 import type { NodeUse } from '../core/model/node-use.ts';
 import type { ResourceUse } from '../core/model/self-organising.ts';
 import type { Position } from '../core/model/service.ts';

@@ -6,6 +6,7 @@
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
 import type { DeviceReport } from '../model/devices.ts';
+import type { DiskVerdict } from '../model/disk-use.ts';
 import type { CheckKind } from '../model/health.ts';
 import type { MigrationOrder, MigrationReport } from '../model/live-migration.ts';
 import type { Assignment, DesiredMessage, Endpoint, UpMessage } from '../model/messages.ts';
@@ -17,7 +18,6 @@ import type { Position, RuntimeName } from '../model/service.ts';
 import type { ResourceVector } from '../model/summary.ts';
 import type { TaskReport } from '../model/task-messages.ts';
 import type { VolumeReport } from '../model/volume-ids.ts';
-import type { DiskVerdict } from './disk-pressure.ts';
 import type { StoredAssignments } from './stored-assignments.ts';
 
 /** An instance that a runtime still has from before tendril started. */

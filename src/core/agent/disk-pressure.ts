@@ -11,11 +11,7 @@
  */
 import { limits } from '../base/limits.ts';
 import { formatBytes, roundBytes } from '../base/quantity.ts';
-
-export interface DiskCapacity {
-  readonly freeBytes: number;
-  readonly totalBytes: number;
-}
+import type { DiskCapacity, DiskUse, DiskVerdict } from '../model/disk-use.ts';
 
 /** An instance or a task. */
 export interface DiskWorkload {
@@ -24,18 +20,6 @@ export interface DiskWorkload {
   readonly declaredBytes: number;
   /** The `disk` quota of its namespace, which is the limit of a workload that declares none. */
   readonly quotaBytes: number | null;
-}
-
-export interface DiskUse {
-  readonly bytes: number;
-  /** The part of `bytes` that is on the disk of the data directory. */
-  readonly localBytes: number;
-}
-
-/** Reasons for people to read, by the id of the workload. */
-export interface DiskVerdict {
-  readonly warnings: ReadonlyMap<string, string>;
-  readonly stops: ReadonlyMap<string, string>;
 }
 
 /** The free space at one time, and what a workload had then. Null: it was not measured yet. */

@@ -9,13 +9,13 @@
 
 import { limits } from '../base/limits.ts';
 import type { Random } from '../base/prng.ts';
+import type { DiskVerdict } from '../model/disk-use.ts';
 import { overlaps, writableFoldersOf } from '../model/host-folders.ts';
 import { reportedReason } from '../model/messages.ts';
 import { hasState, volumeOwner } from '../model/volume.ts';
 import type { AgentInput, EmitEffect, RecoveredInstance } from './contract.ts';
 import { CrashedStarts } from './crashed-starts.ts';
 import type { DesiredState } from './desired-state.ts';
-import type { DiskVerdict } from './disk-pressure.ts';
 import { HealthChecks } from './health.ts';
 import { applyChangesInPlace } from './in-place-changes.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';

@@ -5,10 +5,10 @@
  */
 import { scopeOfAttempt } from '../access/scopes.ts';
 import { hasOtherTenant, OTHER_TENANT, type Tenant } from '../access/tenants.ts';
-import type { DiskVerdict } from '../agent/disk-pressure.ts';
 import { limits } from '../base/limits.ts';
 import { add, fits, largestOf, requirementOf, subtract, ZERO } from '../capacity/vectors.ts';
 import type { FileBlob } from '../model/artifact.ts';
+import type { DiskVerdict } from '../model/disk-use.ts';
 import { type Assignment, reportedReason } from '../model/messages.ts';
 import type { PlainSpec, RuntimeName } from '../model/service.ts';
 import type { ResourceVector } from '../model/summary.ts';
