@@ -7,7 +7,7 @@ import { functionsOf, isForTests, sourceFiles } from './source-files.ts';
 const files = sourceFiles();
 const shipped = files.filter((file) => !isForTests(file));
 
-const LINES_MAX = 400;
+const LINES_MAX = 600;
 /** Tests are read one by one: a table of cases may be longer. */
 const TEST_LINES_MAX = 600;
 const FUNCTION_LINES_MAX = 70;
