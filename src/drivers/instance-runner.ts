@@ -107,7 +107,7 @@ export class InstanceRunner {
     }
   }
 
-  /** Also completes the assignment, which finds a missing label or a secret that cannot be opened. */
+  /** Also completes the assignment, to find a missing label or an unreadable secret early. */
   async stage(
     { assignment }: Effect<'stageInstance'>,
     onProgress: (input: AgentInput) => void,

@@ -35,7 +35,7 @@
  *  R14. The program and the commands of `execute` find the names in `network.hosts`, unless the
  *       service has `isolation: none`. `admit` is called before the program starts.
  *  R15. The instance finds its volumes at their paths, and its user can write to them. `remove`
- *       leaves them as they are. In a container, an empty volume first gets the files that the image
+ *       leaves them as they are. In a container, an empty volume first gets the files the image
  *       has at its path, and the owner and mode of that folder unless it belongs to root.
  *  R16. With `streams`, a command reads its input to the end, and its standard error is separate.
  *       In a terminal it has the given size and type, and Ctrl-C interrupts it.
@@ -238,7 +238,7 @@ export interface Runtime {
    * machine have their own. The listener receives the exits of running ones from now on.
    */
   list(): Promise<readonly FoundInstance[]>;
-  /** Only for a runtime that downloads something by itself, such as an image. Rejects as `start`. */
+  /** Only for a runtime with downloads of its own, such as images. Rejects as `start` does. */
   stage?(request: StageRequest): Promise<void>;
   /** Resolves with the endpoints once the process runs. */
   start(request: StartRequest): Promise<readonly Endpoint[]>;

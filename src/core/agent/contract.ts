@@ -68,7 +68,7 @@ export type AgentInput =
       readonly assignment: Assignment;
       readonly failure: StagingFailure | null;
     }
-  /** A start or a download takes longer. `step`: what the node does now, such as `pulling busybox`. */
+  /** A start or a download takes longer. `step`: the current step, such as `pulling busybox`. */
   | { readonly type: 'instanceStartProgressed'; readonly id: string; readonly step: string }
   /** `isNodeUnable`: this node lacks something that the instance needs. Another may have it. */
   | {
