@@ -114,19 +114,20 @@ export async function nameBound(
     Promise.all([client.services(), client.instances()]),
     [[], []],
   );
-  for (const { child, id, service } of instances) {
+  for (const instance of instances) {
+    const { child, id, service } = instance;
     const view = child === name && services.find((one) => one.name === service);
-    const bond = view ? whyBound(view, kind, name) : null;
+    const bond = view ? whyBound(view, kind, instance) : null;
     if (bond !== null) shell.stdout.write(printable(`instance/${id} cannot leave: ${bond}\n`));
   }
 }
 
 function leaving(instance: InstanceView, kind: ChildKind, watched: Watched): Remainder {
-  const { child, id, reason, service, state } = instance;
+  const { id, reason, service, state } = instance;
   if (state === 'STOPPING' || state === 'SCALING') return stopping(instance, watched);
   const subject = `instance/${id}`;
   const view = watched.service.get(service);
-  const bond = view ? whyBound(view, kind, child ?? '') : null;
+  const bond = view ? whyBound(view, kind, instance) : null;
   if (bond !== null) return { subject, reason: `cannot leave: ${bond}`, obstacle: 'lasting' };
   const successor = [...watched.instance.values()].find(({ replaces }) => replaces === id);
   if (!successor) return { subject, reason: reason || 'waits for its turn', obstacle: 'none' };

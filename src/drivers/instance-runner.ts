@@ -5,11 +5,13 @@
  */
 
 import type { AgentEffect, AgentInput } from '../core/agent/contract.ts';
+import { must } from '../core/base/assert.ts';
 import { pathOfNul } from '../core/model/declared-spec.ts';
 import { CodedError, type ErrorCode } from '../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../core/model/messages.ts';
 import type { PortSpec } from '../core/model/service.ts';
 import { formatPath } from '../core/model/validation.ts';
+import { IMAGE_VOLUMES, keepsImageVolumes } from '../core/model/volume.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { HostPorts } from '../ports/host-ports.ts';
 import type { Logger } from '../ports/logger.ts';
@@ -201,8 +203,18 @@ export class InstanceRunner {
     const warnings = warning === undefined ? [] : [warning];
     const onWarning = (text: string) => warnings.push(text);
     const runtime = this.#components.runtimes.get(spec.runtime);
-    const endpoints = await runtime.start({ ...request, onProgress, onWarning });
-    if (spec.volumes.length > 0) await this.#components.volumes.markUsed(declared);
+    // Only the runtime knows whether the image has a `VOLUME`.
+    let used = declared;
+    const placeImageVolumes = async () => {
+      const volumes = [...spec.volumes, { name: IMAGE_VOLUMES, path: '/' }];
+      used = { ...declared, spec: { ...spec, volumes } };
+      return must((await this.#components.volumes.place(used)).at(-1), 'a volume').source;
+    };
+    const endpoints = await runtime.start({
+      ...{ ...request, onProgress, onWarning },
+      placeImageVolumes: keepsImageVolumes(spec) ? placeImageVolumes : undefined,
+    });
+    if (used.spec.volumes.length > 0) await this.#components.volumes.markUsed(used);
     return { endpoints, warning: warnings.join('; ') || undefined };
   }
 

@@ -2,7 +2,7 @@
 import { isEqual } from '../core/base/equal.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { Assignment } from '../core/model/messages.ts';
-import { volumeOwner } from '../core/model/volume.ts';
+import { possibleVolumesOf, volumeOwner } from '../core/model/volume.ts';
 import type { VolumeReport } from '../core/model/volume-ids.ts';
 import type { PlacedVolume, VolumeFolders } from '../ports/volume-folders.ts';
 
@@ -52,7 +52,7 @@ export class NodeVolumes {
       .assignments()
       .find(
         ({ id, service, spec }) =>
-          volumeOwner(id, service) === owner && spec.volumes.some((volume) => volume.name === name),
+          volumeOwner(id, service) === owner && possibleVolumesOf(spec).includes(name),
       );
     if (user) throw new CodedError('conflict', `volume ${owner}/${name} is used by ${user.id}`);
     await this.#components.folders.remove(owner, name);

@@ -2,7 +2,7 @@
 
 import { idPrefixOf } from '../../core/base/namespaces.ts';
 import type { ChildKind } from '../../core/model/membership.ts';
-import type { ServiceView, VersionView } from '../../core/model/views.ts';
+import type { InstanceView, ServiceView, VersionView } from '../../core/model/views.ts';
 import { describeStateKind, hasState } from '../../core/model/volume.ts';
 
 /** Instances that are gone count: their last events say why they have ended. */
@@ -16,11 +16,15 @@ export function isOfService(subject: string, service: string): boolean {
   );
 }
 
-/** Why a drain cannot move an instance of this service from `child`. Null: it can. */
-export function whyBound({ spec }: ServiceView, kind: ChildKind, child: string): string | null {
+/** Why a drain cannot move this instance of a service from its child. Null: it can. */
+export function whyBound(
+  { spec }: ServiceView,
+  kind: ChildKind,
+  { child, isBound }: InstanceView,
+): string | null {
   // An instance for each node or site is stopped, not moved.
   if (typeof spec.replicas !== 'number') return null;
-  if (hasState(spec)) return `${child} has its ${describeStateKind(spec)}`;
+  if (isBound || hasState(spec)) return `${child} has its ${describeStateKind(spec)}`;
   return spec.placement[kind] === child ? `its service has placement.${kind}: ${child}` : null;
 }
 

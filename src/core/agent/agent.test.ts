@@ -63,6 +63,20 @@ describe('an agent', () => {
     expect(node.effectsOf('startInstance')).toMatchObject([{}, { assignment: { id: 'new-2' } }]);
   });
 
+  it('runs replicas with image volumes together, but lets a successor wait (E8)', () => {
+    const node = new TestNode(null, [], new Set(), { runtimes: ['container'] });
+    const replica = (id: string) => assignment(id, { runtime: 'container', image: 'db' });
+    const volume = { name: 'web/image-volumes', id: 'a'.repeat(16), state: 'present' } as const;
+    node.connect();
+    node.step({ type: 'volumesChanged', reports: [volume] });
+    node.want([replica('web-1'), replica('web-2')]);
+    for (const id of ['web-1', 'web-2']) node.started(id);
+    node.want([replica('web-3')], ['web-1']);
+    expect(node.effectsOf('startInstance')).toHaveLength(2);
+    node.step({ type: 'instanceRemoved', id: 'web-1' });
+    expect(node.effectsOf('startInstance')).toHaveLength(3);
+  });
+
   it('applies changed settings without a restart, and saves them', () => {
     const node = new TestNode();
     node.connect();

@@ -85,6 +85,7 @@ export class Agent {
       absence: this.#absence,
       random: init.random,
       emit,
+      hasVolume: (volume) => this.#parent.volumes?.some(({ name }) => name === volume) ?? false,
     });
     this.#usage = new UsageMonitor({ instances, emit }, init.overload);
     this.#parent = new NodeUplink({ instances, desired, resources, emit }, init.software);

@@ -12,7 +12,7 @@ import type { Random } from '../base/prng.ts';
 import type { DiskVerdict } from '../model/disk-use.ts';
 import { overlaps, writableFoldersOf } from '../model/host-folders.ts';
 import { reportedReason } from '../model/messages.ts';
-import { hasState, volumeOwner } from '../model/volume.ts';
+import { hasState, IMAGE_VOLUMES, volumeOwner } from '../model/volume.ts';
 import type { AgentInput, EmitEffect, RecoveredInstance } from './contract.ts';
 import { CrashedStarts } from './crashed-starts.ts';
 import type { DesiredState } from './desired-state.ts';
@@ -34,6 +34,8 @@ export interface LifecycleComponents {
   readonly absence: ParentAbsence;
   readonly random: Random;
   readonly emit: EmitEffect;
+  /** Whether this node has a volume such as `db/data`. */
+  readonly hasVolume: (volume: string) => boolean;
 }
 
 export class InstanceLifecycle {
@@ -106,13 +108,17 @@ export class InstanceLifecycle {
 
   /** E8. */
   #areVolumesInUse({ assignment: { id, service, spec } }: InstanceOnNode): boolean {
-    if (!hasState(spec)) return false;
+    if (!hasState(spec) && spec.runtime !== 'container') return false;
     const owner = volumeOwner(id, service);
+    const hasImageVolumes = this.#components.hasVolume(`${owner}/${IMAGE_VOLUMES}`);
+    if (!hasState(spec) && !hasImageVolumes) return false;
     const folders = writableFoldersOf(spec);
     const isOwnFolder = (path: string) => folders.some((own) => overlaps(own, path));
     return [...this.#instances.values()].some(({ isWanted, runtimeAssignment: other }) => {
-      if (other === null || other.id === id || !hasState(other.spec)) return false;
-      if (volumeOwner(other.id, other.service) === owner) return true;
+      if (other === null || other.id === id) return false;
+      // Replicas each have their own image volumes, but a successor waits to inherit them.
+      if (volumeOwner(other.id, other.service) === owner)
+        return (hasState(spec) && hasState(other.spec)) || (hasImageVolumes && !isWanted);
       // A renamed service must not start while its predecessor still writes to the folder.
       return !isWanted && writableFoldersOf(other.spec).some(isOwnFolder);
     });

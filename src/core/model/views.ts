@@ -103,6 +103,8 @@ export const instanceViewSchema = z.strictObject({
   child: z.nullable(z.string()),
   /** The path to its node, such as `n2` or `garching/n2`; empty: not known yet. */
   node: z.string(),
+  /** Set if it cannot leave its node, because its data is there. */
+  isBound: z.optional(z.boolean()),
   /** The variant that its node has chosen. Missing: the service has none, or it is unknown. */
   variant: z.optional(z.string()),
   /** Whether it runs and passes its readiness check. Earlier releases do not say so. */

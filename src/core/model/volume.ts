@@ -25,6 +25,24 @@ export const VOLUME_PATTERN = new RegExp(`^${FULL_NAME_SOURCE}(?:\\.[1-9]\\d?)?/
 /** Stands for the writable host folders of a service in the list of its volumes. */
 export const HOST_FOLDERS = 'host-folders';
 
+/** The volume in which a node keeps the data in the `VOLUME`s of a service's image. */
+export const IMAGE_VOLUMES = 'image-volumes';
+
+/**
+ * Whether a node keeps the `VOLUME`s of the image, if it has any. Not for a self-organising
+ * service, whose instances have to move.
+ */
+export function keepsImageVolumes(spec: SpecWithMounts & { selfOrganising?: unknown }): boolean {
+  const runtimes = [spec, ...(spec.variants ?? [])].map(({ runtime }) => runtime);
+  return runtimes.includes('container') && spec.selfOrganising === undefined;
+}
+
+/** The volumes that a node may create for a spec. Host folders are not among them. */
+export function possibleVolumesOf(spec: SpecWithState): string[] {
+  const names = spec.volumes.map(({ name }) => name);
+  return keepsImageVolumes(spec) ? [...names, IMAGE_VOLUMES] : names;
+}
+
 interface SpecWithState extends SpecWithMounts {
   readonly volumes: z.output<typeof volumesSchema>;
 }
@@ -73,7 +91,8 @@ export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
       refuse(['volumes', at, 'path'], 'a path in the working folder, without "/" at its start');
     if (runtime !== 'container' && readOnly)
       refuse(['volumes', at, 'readOnly'], 'only containers have read-only volumes');
-    if (name === HOST_FOLDERS) refuse(['volumes', at, 'name'], 'is reserved; choose another name');
+    if (name === HOST_FOLDERS || name === IMAGE_VOLUMES)
+      refuse(['volumes', at, 'name'], 'is reserved; choose another name');
     if (volumes.findIndex((other) => other.name === name || other.path === path) < at)
       refuse(['volumes', at], 'another volume has the same name or path');
   }

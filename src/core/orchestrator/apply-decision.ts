@@ -328,7 +328,7 @@ function addToDesiredState(
   if (
     hasVolumes(state, instance) &&
     ((!inheritsVolumes(state, instance, child) &&
-      volumePlaces(state, instance).userAt(child, member.record.kind)) ||
+      volumePlaces(state, instance).userAt(child, member.record.kind, state.specOf(instance))) ||
       deletingVolume(state, ownerOf(state, instance), state.specOf(instance), child))
   ) {
     changes.capacityFreed = true;

@@ -36,7 +36,7 @@ export function assignmentFor(
   const isNear =
     isCluster && canReplace && instance.avoid === null && old?.id === instance.replaces;
   const isLimited = isCluster && canLimit && hasLimitedCopies(state, service);
-  const knownVolumes = spec.volumes.length > 0 ? knownVolumesOf(state, instance) : undefined;
+  const knownVolumes = knownVolumesOf(state, instance);
   const assignment = {
     id: instance.id,
     service: service.service,

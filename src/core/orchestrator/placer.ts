@@ -156,7 +156,7 @@ export class Placer {
     request: PlacementRequest,
   ): Result<PlacementResult, readonly RefusalView[]> {
     const found = this.#find(spec, request);
-    if (found.ok && this.#volumes.handles(spec))
+    if (found.ok && this.#volumes.handles(spec, request))
       this.#volumes.notePlace(spec, request, found.value.child);
     return found;
   }
@@ -175,7 +175,7 @@ export class Placer {
     const { child: place = request.place, distant, distantFromUsers } = near.value;
     const exclude = this.#excludedFor(request, distant);
     const demanded = this.#demands.of(spec, request);
-    if (this.#volumes.handles(spec)) {
+    if (this.#volumes.handles(spec, request)) {
       const asked = { ...request, exclude, nearPlace: place, demand: demanded.demand };
       const found = this.#volumes.find(spec, asked, this.#candidates.all(), (...among) =>
         this.#findOnce(demanded, ...among),

@@ -6,9 +6,11 @@
  *  PJ1. A request of a project changes or deletes only resources of that project, and takes no
  *       config, secret or retained volume of another one.
  */
+
 import { projectOf } from '../model/project.ts';
 import type { ClientRequest, RequestRefusal } from '../model/requests.ts';
 import type { ServiceSpec } from '../model/service.ts';
+import { possibleVolumesOf } from '../model/volume.ts';
 import { resourcesUsedBy } from './contents.ts';
 import type { ServiceRecord } from './records.ts';
 import type { OrchestratorState } from './state.ts';
@@ -80,17 +82,12 @@ function describeForeignVolume(
   spec: ServiceSpec,
   project: string,
 ): string | null {
-  const names = volumesTakenBy(spec);
+  const names = possibleVolumesOf(spec);
   const left = state.volumes.of(service).flatMap(({ leftBy = [] }) => leftBy);
   const foreign = left.find((one) => one.project !== project && names.includes(one.name));
   return foreign
     ? `volume ${service}/${foreign.name} has data of project ${foreign.project}, not of project ${project}`
     : null;
-}
-
-/** Host folders are not among them: a file names those by their path. */
-function volumesTakenBy(spec: ServiceSpec): string[] {
-  return spec.volumes.map(({ name }) => name);
 }
 
 /** Records whose data the volumes of a deleted service hold. */
@@ -106,7 +103,7 @@ export function retainVolumes(state: OrchestratorState, { key, labels }: Service
 
 /** The retained volumes that an accepted spec names belong to its service from now on. */
 export function takeVolumes(state: OrchestratorState, service: string, spec: ServiceSpec): void {
-  const names = volumesTakenBy(spec);
+  const names = possibleVolumesOf(spec);
   for (const set of state.volumes.of(service))
     set.leftBy &&= set.leftBy.filter(({ name }) => !names.includes(name));
 }

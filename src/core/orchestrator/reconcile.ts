@@ -51,7 +51,7 @@ import {
   refusePlacelessVersion,
   updateOutdated,
 } from './update-progress.ts';
-import { unusedVolumes } from './volumes.ts';
+import { hasVolumes, isStateful, unusedVolumes } from './volumes.ts';
 
 export function reconcileService(service: ServiceRecord, context: ReconcileContext): Decision[] {
   const plan = new ServicePlan(service, context);
@@ -72,6 +72,7 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   if (judgeVersion(plan) || refusePlacelessVersion(plan)) return plan.decisions;
   adoptSameProgram(plan);
   advanceLiveMoves(plan);
+  dropSuccessorsWithoutData(plan);
   finishReplacements(plan);
   forgetTargets(plan);
   beginMoves(plan);
@@ -165,11 +166,31 @@ function unplaceRefused(plan: ServicePlan): void {
 
 function keepUsedVolumes(plan: ServicePlan): void {
   const { observations, state } = plan.context;
-  if (![...plan.service.specs.values()].some(hasState)) return;
+  const { key, specs } = plan.service;
+  if (![...specs.values()].some((spec) => isStateful(state, key, spec))) return;
   for (const instance of plan.kept) {
     if (unusedVolumes(state, instance).length === 0) continue;
     if (observations.reportOf(instance)?.state === 'RUNNING')
       plan.decisions.push({ do: 'keepVolumes', instance: instance.id });
+  }
+}
+
+/**
+ * A successor may have started beside the old instance before a node reported the `VOLUME`s of the
+ * image. It has empty ones, so it stops. The old instance is replaced only after that, because the
+ * next instance gets the data that was released last.
+ */
+function dropSuccessorsWithoutData(plan: ServicePlan): void {
+  if (hasState(plan.spec) || !plan.isStateful) return;
+  const { state } = plan.context;
+  for (const instance of state.instancesOf(plan.service.key)) {
+    const old = plan.find(instance.replaces ?? '');
+    if (!old || instance.isStaging || !plan.isHere(old) || !hasVolumes(state, old)) continue;
+    if (instance.leaving === null) {
+      plan.stop(instance, 'surplus');
+      plan.successors.delete(old.id);
+    }
+    if (plan.mayReport(instance)) plan.replacedNow.add(old.id);
   }
 }
 

@@ -7,7 +7,6 @@ import { idPrefixOf } from '../base/namespaces.ts';
 import type { PlacementFacts } from '../model/decisions.ts';
 import type { Feature } from '../model/features.ts';
 import type { ServiceSpec } from '../model/service.ts';
-import { hasState } from '../model/volume.ts';
 import { canProgress } from './availability.ts';
 import { mayHaveWork } from './children.ts';
 import type { Decision } from './commands.ts';
@@ -26,6 +25,7 @@ import { isBoundToData } from './shared-folders.ts';
 import type { OrchestratorState } from './state.ts';
 import type { UserContext } from './user-context.ts';
 import { versionOf } from './versions.ts';
+import { isStateful } from './volumes.ts';
 
 export interface ReconcileContext {
   readonly state: OrchestratorState;
@@ -147,12 +147,17 @@ export class ServicePlan {
     return isBoundToData(this.context.state, instance);
   }
 
+  /** Whether the instances of the current version keep data on their nodes. */
+  get isStateful(): boolean {
+    return isStateful(this.context.state, this.service.key, this.spec);
+  }
+
   /** Whether the old instance of an update ends before the new one starts. */
   get isStopFirst(): boolean {
     const { order, strategy } = this.spec.update;
     // A canary starts beside the old instances, unless it needs their data.
     const isOrdered = order === 'stop-first' && !this.isCanaryWaiting;
-    return isOrdered || strategy === 'recreate' || hasState(this.spec);
+    return isOrdered || strategy === 'recreate' || this.isStateful;
   }
 
   /** Whether the update waits for the user after its first new instance. */

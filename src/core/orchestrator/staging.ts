@@ -6,11 +6,11 @@
  * Invariant:
  *  R11. An update stops a placed instance only when its successor is ready or staged.
  */
-import { hasState } from '../model/volume.ts';
 import type { InstanceRecord } from './records.ts';
 import type { ServicePlan } from './service-plan.ts';
 import type { OrchestratorState } from './state.ts';
 import { isRecreating, recreatedInstances } from './update-progress.ts';
+import { isStateful } from './volumes.ts';
 
 /**
  * The instance that this one replaces, also while it is stopping. In a cluster, the replaced
@@ -34,7 +34,11 @@ export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void
   const old = replacedInstances(context.state, instance).find(
     (one) => one.child !== null && one.leaving === null && !plan.stopped.has(one.id),
   );
-  const isBound = instance.isStaging && old !== undefined && plan.isBound(old) && hasState(spec);
+  const isBound =
+    instance.isStaging &&
+    old !== undefined &&
+    plan.isBound(old) &&
+    isStateful(context.state, service, spec);
   if (!isBound) {
     const place = plan.placeOf(instance);
     const request = { service, instance: id, replaces, target, avoid, place, addition };

@@ -130,6 +130,7 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
     exitCode: report?.exitCode ?? null,
     lastFailure: report?.lastFailure,
     variant: report?.variant,
+    isBound: isBoundToData(context.state, instance) || undefined,
     createdAtMs: instance.createdAtMs,
     sinceMs: Math.max(
       report?.sinceMs ?? 0,

@@ -9,7 +9,7 @@ import { limits } from '../base/limits.ts';
 import { ok } from '../base/result.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import type { RefusalView } from '../model/views.ts';
-import { volumeOwner } from '../model/volume.ts';
+import { IMAGE_VOLUMES, possibleVolumesOf, volumeOwner } from '../model/volume.ts';
 import { describeWayOut, type KnownVolume, type VolumeReport } from '../model/volume-ids.ts';
 import type { Demand } from '../placement/requirement.ts';
 import type { Changes } from './changes.ts';
@@ -20,7 +20,7 @@ import { assignmentOf, reviseAssignment } from './services.ts';
 import type { OrchestratorState } from './state.ts';
 import { mergeReports, type VolumeRecord } from './volume-id-table.ts';
 import { servicesOf } from './volume-requests.ts';
-import { describeVolumes, ownerOf, WAITS_FOR_VOLUMES } from './volumes.ts';
+import { claimVolumes, describeVolumes, ownerOf, WAITS_FOR_VOLUMES } from './volumes.ts';
 
 /** For the assignment of the instance. Undefined: there are none. */
 export function knownVolumesOf(
@@ -30,7 +30,7 @@ export function knownVolumesOf(
   const records = state.volumes.ids.of(instance.child ?? '');
   if (records.length === 0) return undefined;
   const owner = ownerOf(state, instance);
-  const known = state.specOf(instance).volumes.flatMap(({ name }) =>
+  const known = possibleVolumesOf(state.specOf(instance)).flatMap((name) =>
     records.flatMap(({ id, ...record }): KnownVolume[] => {
       if (record.name !== `${owner}/${name}` || record.state === 'deleted') return [];
       return [record.state === 'lost' ? { name, id, isLost: true } : { name, id }];
@@ -87,7 +87,8 @@ export function recordVolumes(
     if (!isAdoptable(state, child, record)) continue;
     const [owner = '', name = ''] = record.name.split('/');
     state.volumes.adopt({ owner, child, name, atMs });
-    if (record.state !== 'missing') changes.event(subject, `found on ${child}`);
+    const isInUse = name === IMAGE_VOLUMES && claimImageVolumes(state, owner, child, changes, atMs);
+    if (record.state !== 'missing' && !isInUse) changes.event(subject, `found on ${child}`);
   }
   const recorded = new Set(records.map(({ name }) => name));
   for (const set of state.volumes.all()) {
@@ -98,6 +99,27 @@ export function recordVolumes(
     if (set.names.length === 0) state.volumes.remove(set);
   }
   changes.capacityFreed = true; // instances may have waited for this report
+}
+
+/**
+ * Binds the instances at a child to the `VOLUME`s of their image, which the child has just
+ * reported. Returns false if there are no such instances.
+ */
+function claimImageVolumes(
+  state: OrchestratorState,
+  owner: string,
+  child: string,
+  changes: Changes,
+  atMs: number,
+): boolean {
+  const instances = state.instancesOn(child).filter((one) => ownerOf(state, one) === owner);
+  for (const instance of instances) {
+    claimVolumes(state, instance, atMs);
+    changes.changedServices.add(instance.service);
+    changes.changedInstances.add(instance.id);
+    changes.event(`instance/${instance.id}`, `stays on ${child}: its image has a VOLUME`);
+  }
+  return instances.length > 0;
 }
 
 /** Reports fill at most half of the table, so that a hostile child cannot block new services. */

@@ -5,7 +5,6 @@ import { ok, type Result, refused } from '../base/result.ts';
 import { hostFoldersOf } from '../model/host-folders.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import type { RefusalView } from '../model/views.ts';
-import { hasState } from '../model/volume.ts';
 import { explainPermanently } from '../placement/explain.ts';
 import type { Candidate, Demand } from '../placement/requirement.ts';
 import type { PlacementRequest, PlacementResult } from './placer.ts';
@@ -17,6 +16,7 @@ import {
   deletingVolume,
   describeVolumes,
   type GivenPlace,
+  isStateful,
   ownerOf,
   refusalsOfKeepers,
   volumePlaces,
@@ -48,12 +48,14 @@ export class VolumePlacer {
   }
 
   /** Whether `find` and `notePlace` apply to instances of this spec. */
-  handles(spec: ServiceSpec): boolean {
-    return hasState(spec) || hostFoldersOf(spec).length > 0;
+  handles(spec: ServiceSpec, { service }: PlacementRequest): boolean {
+    return isStateful(this.#state, service, spec) || hostFoldersOf(spec).length > 0;
   }
 
-  /** `findAmong`: finds a place among these children. Empty: among all. Returns null if no data
-   * restricts the instance. */
+  /**
+   * `findAmong`: finds a place among these children. Empty: among all. Returns null if no data
+   * restricts the instance.
+   */
   find(
     spec: ServiceSpec,
     { exclude: refusing, demand, nearPlace, ...request }: VolumeRequest,
@@ -64,10 +66,10 @@ export class VolumePlacer {
       children: readonly string[],
     ) => Found,
   ): Found | null {
-    const isStateful = hasState(spec);
+    const hasData = isStateful(this.#state, request.service, spec);
     const asked = { id: request.instance, service: request.service, place: request.place };
     const candidates = [...all];
-    const { keepers, userAt } = isStateful
+    const { keepers, userAt } = hasData
       ? volumePlaces(this.#state, asked, this.#given)
       : { keepers: [], userAt: () => null };
     const service = must(this.#state.services.get(request.service), 'a service');
@@ -77,7 +79,7 @@ export class VolumePlacer {
     const owner = ownerOf(this.#state, asked);
     const exclude = new Map(refusing);
     for (const { kind, name } of candidates) {
-      const user = userAt(name, kind);
+      const user = userAt(name, kind, spec);
       if (user !== null) exclude.set(name, `has ${user}, which uses the same volumes`);
       const volume = deletingVolume(this.#state, owner, spec, name);
       if (volume !== null)
@@ -89,7 +91,7 @@ export class VolumePlacer {
         : this.#findHomes(spec, request, demand, candidates);
     if (!homes.ok) return homes;
     const { children, what } = homes.value;
-    if (!isStateful && children.length === 0) return null;
+    if (!hasData && children.length === 0) return null;
     const place = children.length > 0 ? request.place : nearPlace;
     const found = findAmong({ ...request, place }, exclude, children);
     if (found.ok || children.length === 0) return found;

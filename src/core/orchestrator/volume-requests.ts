@@ -2,14 +2,14 @@
 import { ok, type Result } from '../base/result.ts';
 import type { RequestRefusal } from '../model/requests.ts';
 import type { VolumeView } from '../model/views.ts';
-import { HOST_FOLDERS, volumeNamesOf, volumeOwner } from '../model/volume.ts';
+import { HOST_FOLDERS, volumeOwner } from '../model/volume.ts';
 import type { Changes } from './changes.ts';
 import { isForEachPlace } from './places.ts';
 import type { InstanceRecord, ServiceRecord, VolumeSet } from './records.ts';
 import { type RequestHandler, refuseRequest } from './request-handler.ts';
 import { assignmentOf } from './services.ts';
 import type { OrchestratorState } from './state.ts';
-import { hasVolumes, ownerOf } from './volumes.ts';
+import { hasVolumes, ownerOf, usedVolumesOf } from './volumes.ts';
 
 /** The first step, before the child deletes the data. From now on no instance gets the volume. */
 export const beginVolumeDeletion: RequestHandler<'beginVolumeDeletion'> = (
@@ -70,7 +70,7 @@ export function whyKept(
   for (const service of servicesOf(state, owner)) {
     const users = state
       .instancesOf(service.key)
-      .filter((one) => volumeNamesOf(state.specOf(one)).includes(name));
+      .filter((one) => usedVolumesOf(state, service.key, state.specOf(one)).includes(name));
     const user = users.find((one) => one.child === child);
     if (user) return `volume ${owner}/${name} on ${child} is used by ${user.id}`;
     // A service that was applied meanwhile waits for the end of the deletion.
@@ -78,7 +78,12 @@ export function whyKept(
     const spec = service.specs.get(service.generation);
     const placed = users.filter((one) => one.leaving === null && one.child !== null).length;
     const isComplete = placed >= service.replicas && spec && !isForEachPlace(spec);
-    if (!service.deleting && !isComplete && spec && volumeNamesOf(spec).includes(name))
+    if (
+      !service.deleting &&
+      !isComplete &&
+      spec &&
+      usedVolumesOf(state, service.key, spec).includes(name)
+    )
       return `service ${service.key} needs its volume ${name}; delete the service first`;
   }
   return null;

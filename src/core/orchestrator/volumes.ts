@@ -11,9 +11,16 @@ import { limits } from '../base/limits.ts';
 import { hostFoldersOf, writableFoldersOf } from '../model/host-folders.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import type { RefusalView } from '../model/views.ts';
-import { hasState, volumeNamesOf, volumeOwner } from '../model/volume.ts';
+import {
+  hasState,
+  IMAGE_VOLUMES,
+  keepsImageVolumes,
+  possibleVolumesOf,
+  volumeNamesOf,
+  volumeOwner,
+} from '../model/volume.ts';
 import { OWN_NODES } from './places.ts';
-import type { InstanceRecord, VolumeSet } from './records.ts';
+import type { InstanceRecord, ServiceRecord, VolumeSet } from './records.ts';
 import { replacedInstances } from './staging.ts';
 import type { OrchestratorState } from './state.ts';
 import { VolumeIdTable } from './volume-id-table.ts';
@@ -93,7 +100,35 @@ export class VolumeTable {
 }
 
 export function hasVolumes(state: OrchestratorState, instance: InstanceRecord): boolean {
-  return hasState(state.specOf(instance));
+  return isStateful(state, instance.service, state.specOf(instance));
+}
+
+/**
+ * Whether instances of a service with this spec keep data on their node. Unlike `hasState`, this
+ * includes the `VOLUME`s of the image, which are known only after a node has reported them.
+ */
+export function isStateful(state: OrchestratorState, service: string, spec: ServiceSpec): boolean {
+  return hasState(spec) || hasImageVolumes(state, service, spec);
+}
+
+function hasImageVolumes(state: OrchestratorState, key: string, spec: ServiceSpec): boolean {
+  const service = state.volumes.size > 0 && keepsImageVolumes(spec) && state.services.get(key);
+  if (!service) return false;
+  return state.volumes.of(ownerOfService(service)).some((set) => set.names.includes(IMAGE_VOLUMES));
+}
+
+/** The names of the volumes that instances of a service with this spec use. */
+export function usedVolumesOf(
+  state: OrchestratorState,
+  service: string,
+  spec: ServiceSpec,
+): string[] {
+  const names = volumeNamesOf(spec);
+  return hasImageVolumes(state, service, spec) ? [...names, IMAGE_VOLUMES] : names;
+}
+
+function ownerOfService({ key, owner, service }: ServiceRecord): string {
+  return owner === 'user' ? service : volumeOwner(`${key.slice('parent:'.length)}.0`, service);
 }
 
 export function ownerOf(
@@ -136,7 +171,7 @@ export function claimVolumes(
   instance: InstanceRecord,
   atMs: number,
 ): void {
-  const names = volumeNamesOf(state.specOf(instance));
+  const names = usedVolumesOf(state, instance.service, state.specOf(instance));
   const { child } = instance;
   if (names.length === 0 || child === null) return;
   const owner = ownerOf(state, instance);
@@ -194,7 +229,9 @@ export function deletingVolume(
   spec: ServiceSpec,
   child: string,
 ): string | null {
-  const volume = volumeNamesOf(spec).find((name) => state.volumes.isDeleting(owner, name, child));
+  const volume = [...volumeNamesOf(spec), ...possibleVolumesOf(spec)].find((name) =>
+    state.volumes.isDeleting(owner, name, child),
+  );
   return volume ? `${owner}/${volume}` : null;
 }
 
@@ -202,7 +239,7 @@ export interface VolumePlaces {
   /** The children whose volumes wait for the instance. Empty: it gets new ones anywhere. */
   readonly keepers: readonly string[];
   /** An instance that is still at this child. Null: there is none, or the child has more sets. */
-  userAt(child: string, kind: 'node' | 'cluster'): string | null;
+  userAt(child: string, kind: 'node' | 'cluster', spec: ServiceSpec): string | null;
 }
 
 /** A placement in this round, which is not in the state yet. */
@@ -230,11 +267,15 @@ export function volumePlaces(
   const withoutPlace = 1 + staying.filter(({ child }) => child === null).length;
   return {
     keepers: [...new Set(open.slice(0, withoutPlace).map(({ child }) => child))],
-    userAt(child, kind) {
+    userAt(child, kind, spec) {
       const present = others.filter((one) => one.child === child);
+      // A node keeps the `VOLUME`s of an image for each instance, so it can run several of those.
+      const isExclusive = kind === 'node' && hasState(spec);
+      const rival = isExclusive && present.find((one) => hasState(one.spec));
+      if (rival) return rival.id;
       const isFull = present.length >= sets.filter((set) => set.child === child).length;
       const isWaitedFor = waiting.some((set) => set.child === child);
-      return isFull && (kind === 'node' || isWaitedFor) ? (present[0]?.id ?? null) : null;
+      return isFull && (isExclusive || isWaitedFor) ? (present[0]?.id ?? null) : null;
     },
   };
 }
@@ -243,6 +284,7 @@ export function volumePlaces(
 interface VolumeUser {
   readonly id: string;
   readonly child: string | null;
+  readonly spec: ServiceSpec;
   readonly isLeaving: boolean;
 }
 
@@ -253,14 +295,15 @@ function otherUsers(
   given: ReadonlyMap<string, GivenPlace>,
 ): readonly VolumeUser[] {
   const owner = ownerOf(state, asked);
-  const known = instancesOfOwner(state, asked).map(({ child, id, leaving }) => ({
-    id,
-    child: given.get(id)?.child ?? child,
-    isLeaving: leaving !== null,
+  const known = instancesOfOwner(state, asked).map((one) => ({
+    id: one.id,
+    child: given.get(one.id)?.child ?? one.child,
+    spec: state.specOf(one),
+    isLeaving: one.leaving !== null,
   }));
   const planned = [...given].flatMap(([id, one]) =>
     one.owner === owner && !state.instances.has(id)
-      ? { id, child: one.child, isLeaving: false }
+      ? { id, child: one.child, spec: one.spec, isLeaving: false }
       : [],
   );
   return [...known, ...planned].filter(({ id }) => id !== asked.id);
@@ -288,7 +331,7 @@ export function describeVolumes(spec: ServiceSpec): string {
   const names = spec.volumes.map(({ name }) => name);
   if (names.length > 0) return list('volume', names);
   const [folder] = hostFoldersOf(spec).toSorted((a, b) => +b.isWritable - +a.isWritable);
-  return folder ? `folder ${folder.path}` : 'volumes';
+  return folder ? `folder ${folder.path}` : `volume ${IMAGE_VOLUMES}`;
 }
 
 /** The kind of a refusal by a child that an instance has to wait for (R9). */
@@ -312,7 +355,10 @@ export function assertVolumes(state: OrchestratorState): void {
   const users = new Map<string, string>();
   for (const instance of state.instances.values()) {
     const { child, id } = instance;
-    if (state.children.get(child ?? '')?.record.kind !== 'node' || !hasVolumes(state, instance))
+    if (
+      state.children.get(child ?? '')?.record.kind !== 'node' ||
+      !hasState(state.specOf(instance))
+    )
       continue;
     if (inheritsVolumes(state, instance)) continue;
     const owner = ownerOf(state, instance);

@@ -30,16 +30,18 @@ export function DrainButton({ child }: { readonly child: ChildView }) {
 }
 
 function BoundInstances({ child: { kind, name } }: { readonly child: ChildView }) {
-  const bonds = new Map(services.value.map((one) => [one.name, whyBound(one, kind, name)]));
-  const bound = instances.value.filter(
-    ({ child, service }) => child === name && bonds.get(service),
-  );
+  const byName = new Map(services.value.map((one) => [one.name, one]));
+  const bound = instances.value.flatMap((instance) => {
+    const service = instance.child === name && byName.get(instance.service);
+    const bond = service && whyBound(service, kind, instance);
+    return bond ? { id: instance.id, bond } : [];
+  });
   if (bound.length === 0) return null;
   return (
     <Notice health="warning" title="Some instances cannot leave">
-      {bound.slice(0, BOUND_SHOWN).map(({ id, service }) => (
+      {bound.slice(0, BOUND_SHOWN).map(({ bond, id }) => (
         <p key={id}>
-          {id}: {bonds.get(service)}
+          {id}: {bond}
         </p>
       ))}
       {bound.length > BOUND_SHOWN && <p>and {bound.length - BOUND_SHOWN} more</p>}

@@ -1,0 +1,112 @@
+/** Compose files with Debian's Postgres, on two nodes of a site that share one Docker Engine. */
+import { mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { loadImage } from '../rig/debian-image.ts';
+import { type CliRun, type Deployment, startDeployment } from '../rig/deployment.ts';
+import { type DockerRig, startDockerRig } from '../rig/docker.ts';
+import { buildPostgresImage, POSTGRES_DATA } from '../rig/postgres-image.ts';
+
+const BOUND_MS = 90_000;
+let engine: DockerRig;
+let site: Deployment;
+let image: string;
+
+beforeAll(async () => {
+  engine = await startDockerRig({ own: true });
+  image = await loadImage(engine, await buildPostgresImage());
+  site = await startDeployment({ clusters: { shop: 2 }, env: { DOCKER_HOST: engine.dockerHost } });
+});
+
+afterAll(async () => {
+  await site?.close();
+  await engine?.stop();
+});
+
+/** Writes the Compose file of a project with one Postgres, and runs `tendril VERB -f` on it. */
+async function compose(verb: string, project: string, name: string, more = {}): Promise<CliRun> {
+  const environment = { POSTGRES_HOST_AUTH_METHOD: 'trust' };
+  const services = { [name]: { image, environment, ...more } };
+  await mkdir(join(site.directory, project, 'pgdata'), { recursive: true });
+  const file = join(project, 'compose.yaml');
+  await writeFile(join(site.directory, file), JSON.stringify({ services, volumes: { data: {} } }));
+  return await site.cli('--context', 'root', verb, '-f', file);
+}
+
+async function containersOf(service: string): Promise<string[]> {
+  const ids = await engine.docker('ps', '-q', '--filter', `label=tendril.service=${service}`);
+  return ids.split('\n').filter(Boolean);
+}
+
+const psql = (container: string, sql: string) =>
+  engine.docker('exec', container, 'psql', '-U', 'postgres', '-qAtc', sql);
+
+function query(service: string, sql: string): Promise<string> {
+  const ask = async () => psql((await containersOf(service))[0] ?? '', sql);
+  return site.until(`${service} answers`, ask, BOUND_MS);
+}
+
+test.each([
+  ['a host folder', 'folder', { volumes: [`./pgdata:${POSTGRES_DATA}`] }],
+  ['the VOLUME of its image', 'image', {}],
+  ['a volume, as its own user', 'named', { user: 'postgres', volumes: [`data:${POSTGRES_DATA}`] }],
+])('an update loses no committed row of a Postgres with %s', async (_, name, fields) => {
+  expect(await compose('apply', name, name, fields)).toMatchObject({ exitCode: 0 });
+  await query(name, 'create table sales (id int); select 1');
+  const [before] = await site.running('root', name, 1, BOUND_MS);
+  const [first] = await containersOf(name);
+
+  const committed: number[] = [];
+  let next = 0;
+  let mostServers = 0;
+  /** Inserts a row into each server that runs. Returns whether only a new server is left. */
+  const sell = async () => {
+    const servers = await containersOf(name);
+    mostServers = Math.max(mostServers, servers.length);
+    const count = committed.length;
+    for (const server of servers) {
+      const sql = `insert into sales values (${++next}) returning id`;
+      const id = await psql(server, sql).catch(() => null);
+      if (id !== null) committed.push(Number(id));
+    }
+    return committed.length > count && !servers.includes(first ?? '');
+  };
+  await sell();
+  const update = compose('apply', name, name, { ...fields, command: 'postgres -c work_mem=2MB' });
+  await site.until('the new server takes rows', sell, BOUND_MS);
+  expect(await update).toMatchObject({ exitCode: 0 });
+
+  const rows = (await query(name, 'select id from sales')).split('\n').map(Number);
+  expect(committed.length).toBeGreaterThan(1);
+  expect(rows).toEqual(expect.arrayContaining(committed));
+  expect(mostServers).toBe(1);
+  expect(await site.running('root', name, 1, BOUND_MS)).toMatchObject([{ node: before?.node }]);
+});
+
+test('the VOLUME of an image survives a power cut, and the restart after it', async () => {
+  expect(await compose('apply', 'till', 'till')).toMatchObject({ exitCode: 0 });
+  await query('till', 'create table sales as select 42 as id; select 1');
+  const [instance] = await site.running('root', 'till', 1, BOUND_MS);
+  const node = site.node(instance?.node.split('/').at(-1) ?? '');
+  await node.kill();
+  await engine.docker('kill', ...(await containersOf('till')));
+  await node.start();
+  expect(await query('till', 'select id from sales')).toBe('42');
+  const [old = ''] = await containersOf('till');
+  expect(await site.cli('--context', 'root', 'restart', 'till')).toMatchObject({ exitCode: 0 });
+  await site.until('it stops', async () => !(await containersOf('till')).includes(old), BOUND_MS);
+  expect(await query('till', 'select id from sales')).toBe('42');
+});
+
+test('the file of another project neither replaces nor deletes a service', async () => {
+  expect(await compose('apply', 'shop', 'db')).toMatchObject({ exitCode: 0 });
+  for (const verb of ['apply', 'delete']) {
+    const { exitCode, stderr } = await compose(verb, 'blog', 'db', { command: 'sleep 1000' });
+    expect(stderr).toContain('service db belongs to project shop, not to project blog');
+    expect(exitCode).not.toBe(0);
+  }
+  expect(await query('db', 'select 1')).toBe('1');
+  expect(await compose('delete', 'shop', 'db')).toMatchObject({ exitCode: 0 });
+  const { stderr } = await compose('apply', 'blog', 'db');
+  expect(stderr).toContain('volume db/image-volumes has data of project shop');
+});
