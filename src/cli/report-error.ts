@@ -1,16 +1,23 @@
 /** Prints an error: the problem, a line for each detail, and a hint. */
+
 import { CodedError } from '../core/model/errors.ts';
+import { HintedError } from './hinted-error.ts';
 import { painter } from './output/painter.ts';
 import { printable, type Shell, wantsColour } from './shell.ts';
 import { formatDetail } from './texts/error-details.ts';
 
 /** `help`: the command that explains the usage, as the hint for an invalid request. */
-export function reportError(shell: Shell, error: unknown, help: string): void {
+export function reportError(
+  shell: Pick<Shell, 'env' | 'stderr'>,
+  error: unknown,
+  help: string,
+): void {
   const paint = painter(wantsColour(shell, shell.stderr));
   const labels = { label: paint.bad('error:'), hintLabel: paint.dim('hint:') };
   const isUsage =
     error instanceof CodedError && error.code === 'invalid_request' && error.details.length === 0;
-  shell.stderr.write(formatError(error, labels, isUsage ? help : undefined));
+  const hint = isUsage && !(error instanceof HintedError) ? help : undefined;
+  shell.stderr.write(formatError(error, labels, hint));
 }
 
 /** A file with a thousand errors usually has one or two causes. */

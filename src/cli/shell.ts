@@ -55,8 +55,11 @@ export interface Shell {
 }
 
 /** See https://no-color.org. */
-export function wantsColour(shell: Shell, output: Output = shell.stdout): boolean {
-  return output.isTTY === true && !shell.env.NO_COLOR && shell.env.TERM !== 'dumb';
+export function wantsColour(
+  shell: Pick<Shell, 'env'> & Partial<Pick<Shell, 'stdout'>>,
+  output = shell.stdout,
+): boolean {
+  return output?.isTTY === true && !shell.env.NO_COLOR && shell.env.TERM !== 'dumb';
 }
 
 /**

@@ -135,9 +135,9 @@ describe.each([
 
   if (engineName === 'Podman')
     test('notices that Podman has parsed a mount again', async () => {
-      const volumes = [{ path: '/host', source: `${directory},source=/` }];
-      await expect(runtime.start(requestOf({}, { volumes }))).rejects.toThrow(
-        'it has a writable bind mount of "/" at "/host"',
+      const artifacts = [{ path: '/host', source: `${directory},source=/` }];
+      await expect(runtime.start(requestOf({}, { artifacts }))).rejects.toThrow(
+        'it has a read-only bind mount of "/" at "/host"',
       );
     });
 

@@ -8,6 +8,7 @@ import { writeTar } from '../../formats/tar.ts';
 import { saveContext } from '../context/config-file.ts';
 import { pack } from '../copy/pack.ts';
 import { readManifests } from '../manifest/read-manifests.ts';
+import { reportError } from '../report-error.ts';
 import { programOf } from '../run-program.ts';
 import { originsOf } from './sources.ts';
 import { UploadGuard } from './upload-guard.ts';
@@ -132,6 +133,12 @@ describe('artifacts', () => {
     await write('repo/Icon\r', '');
     await expect(originsOf(await openGuard(), 'repo')).rejects.toThrow('Icon\\r": expected a path');
   });
+});
+
+test('the error tells the user what to do instead', async () => {
+  const error = await read(compose('environment: [CI_TOKEN]')).catch((thrown) => thrown);
+  reportError(shell(), error, 'tendril apply --help');
+  expect(printed()).toContain('If a service needs a token, create one for it');
 });
 
 test('UG3: run and cp send no token either', async () => {
