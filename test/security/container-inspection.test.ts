@@ -1,6 +1,6 @@
 /**
  * A node refuses paths that an engine would parse again (PT3), and starts no container that differs
- * from its request (D8). With Docker and Podman. The containers that start use the host's network,
+ * from its request (D11). With Docker and Podman. The containers that start use the host's network,
  * so that Podman leaves the firewall alone.
  */
 import { once } from 'node:events';

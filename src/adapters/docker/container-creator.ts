@@ -65,7 +65,7 @@ export class ContainerCreator {
     }
   }
 
-  /** Throws `runtime_failed` if the engine has not created what `config` asks for (D8). */
+  /** Throws `runtime_failed` if the engine has not created what `config` asks for (D11). */
   async #removeIfDifferent(config: ContainerConfig, created: InspectedContainer): Promise<void> {
     const differences = await this.#compare(config, created);
     if (differences.length === 0) return;

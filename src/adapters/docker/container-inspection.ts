@@ -2,8 +2,8 @@
  * Compares a created container with the request for it (ADR 0049). An engine may parse a field
  * again and so create something else than it was asked for.
  *
- *  D8. A container starts only if the engine reports the requested mounts, and no device,
- *      capability, privilege or network beyond the request.
+ *  D11. A container starts only if the engine reports the requested mounts, and no device,
+ *       capability, privilege or network beyond the request.
  */
 import * as z from 'zod/mini';
 import { toAbsolutePath } from '../../core/model/paths.ts';
