@@ -148,7 +148,10 @@ export class DiskGuard {
 async function measure(workload: MeasurableWorkload, disk: DiskMeter): Promise<DiskUse> {
   const { id, runtime, volumeFolder } = workload;
   const own = (await runtime().writablePlaces?.(id)) ?? [];
-  return disk.measure(volumeFolder === null ? own : [...own, { path: volumeFolder }]);
+  if (volumeFolder === null) return disk.measure(own);
+  // The volumes of a container's image are in this folder too, and must not count twice.
+  const outside = own.filter(({ path }) => !path.includes(`/${volumeFolder}/`));
+  return disk.measure([...outside, { path: volumeFolder }]);
 }
 
 function markerOf(id: string): string {

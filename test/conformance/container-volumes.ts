@@ -88,6 +88,9 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
         run(id, `echo ${id} >>/state/log; cat /state/log`, fields);
       expect(await append('db-1')).toBe('seed db-1');
       expect(await append('db-2')).toBe('seed db-2');
+      expect(await node.runtime.writablePlaces?.('db-2')).toContainEqual({
+        path: join(directory, 'image-volumes/db-2'),
+      });
       await node.restart();
       await node.runtime.list();
       // The service is scaled down, and its remaining instance is then updated.

@@ -1,6 +1,8 @@
 /** Asks the engine what a container uses (R17 of ports/runtime.ts). */
+
 import * as z from 'zod/mini';
 import type { InstanceUse, WritablePlace } from '../../ports/runtime.ts';
+import { IMAGE_VOLUMES_LABEL } from './container-config.ts';
 import { type EngineCalls, parseReply, succeeded } from './engine-http.ts';
 
 const amount = z._default(z.number(), 0);
@@ -31,6 +33,7 @@ export async function measureContainer(
 
 /** GET /containers/{id}/json?size=true */
 const sizeSchema = z.looseObject({
+  Config: z.nullish(z.looseObject({ Labels: z.nullish(z.record(z.string(), z.string())) })),
   SizeRw: z.nullish(z.number()),
   GraphDriver: z.nullish(z.looseObject({ Data: z.nullish(z.record(z.string(), z.string())) })),
   ResolvConfPath: z._default(z.string(), ''),
@@ -50,8 +53,10 @@ export async function writablePlacesOf(
   const found = parseReply(sizeSchema, succeeded(reply).text);
   const layer = found.GraphDriver?.Data?.UpperDir ?? found.ResolvConfPath;
   const volumes = (found.Mounts ?? []).filter(({ Source, Type }) => Type === 'volume' && Source);
+  const imageVolumes = found.Config?.Labels?.[IMAGE_VOLUMES_LABEL];
   return [
     { path: layer, bytes: Math.max(0, found.SizeRw ?? 0) },
     ...volumes.map(({ Source }) => ({ path: Source })),
+    ...(imageVolumes ? [{ path: imageVolumes }] : []),
   ];
 }
