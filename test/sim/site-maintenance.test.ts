@@ -81,6 +81,15 @@ describe.each([
     expect(commands()).toEqual(['2', '2']);
   });
 
+  it('is updating until the last site has stayed ready with the new version', async () => {
+    const { s, commands, view } = await twoShops(version('1'));
+    await s.apply('till', version('2'));
+    await s.world.until(() => commands().join() === '2,2', 120 * SECOND, 'both run version 2');
+    await s.world.until(() => view().phase === 'RUNNING', 60 * SECOND, 'the update is over');
+    const { versions } = must(s.root.driver?.core.state.services.get('till'), 'the service');
+    expect(versions?.map(({ outcome }) => outcome)).toEqual(['worked', 'worked']);
+  });
+
   it('returns to a drained site without the uplink', async () => {
     const { s, commands, cordon, site } = await twoShops(version('1'));
     await s.world.submit(site, { type: 'drainChild', child: 'n1', draining: true });

@@ -11,7 +11,7 @@ import { explainWaitingCopies } from '../quotas/allowed-copies.ts';
 import { isUpdatingCopies } from './copy-updates.ts';
 import { explainNoPlace, isForEachPlace } from './places.ts';
 import type { InstanceRecord, ServiceRecord, VersionRecord } from './records.ts';
-import { presentVersion, specOf } from './versions.ts';
+import { lastWorking, presentVersion, specOf } from './versions.ts';
 import { stateOf, type ViewContext } from './views.ts';
 
 export function serviceView(service: ServiceRecord, context: ViewContext): ServiceView {
@@ -143,7 +143,7 @@ function phaseOf(
       phase: 'REQUESTED',
       reason: explainWaitingCopies(service, context) || explainNoPlace(present),
     };
-  if (isEverywhere) return phaseOfPlaces(current, context);
+  if (isEverywhere) return phaseOfPlaces(service, current, context);
   const notReady = states.filter((one) => one.state === 'RUNNING' && !one.isReady);
   // A move has no successor yet while the policy module is asked.
   const isMoving = current.some(({ lost, move }) => move !== null && !lost);
@@ -168,10 +168,14 @@ function reasonOfCopies(site: InstanceRecord, context: ViewContext): string {
 
 /** With an instance for each place: which places are missing. */
 function phaseOfPlaces(
+  service: ServiceRecord,
   instances: readonly InstanceRecord[],
   context: ViewContext,
 ): { phase: ServicePhase; reason: string } {
   const missing = instances.filter((instance) => !context.observations.isReady(instance));
+  // `apply --wait` must not report success while the version can still be rolled back.
+  if (missing.length === 0 && presentVersion(service)?.outcome === 'open' && lastWorking(service))
+    return { phase: 'UPDATING', reason: 'waiting for the new version to stay ready everywhere' };
   if (missing.length === 0) return { phase: 'RUNNING', reason: '' };
   return {
     phase: missing.length === instances.length ? 'REQUESTED' : 'SCALING',

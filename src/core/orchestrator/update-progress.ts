@@ -28,7 +28,7 @@ export function judgeVersion(plan: ServicePlan): boolean {
   const isDeferred = (one: InstanceRecord) => plan.context.observations.reportOf(one)?.isDeferred;
   const isComplete =
     present.length >= replicas &&
-    present.every((one) => plan.isProven(one)) &&
+    present.every((one) => plan.isProven(one) && hasHeldUp(plan, one)) &&
     kept.some((one) => one.generation === generation && plan.isProven(one) && !isDeferred(one)) &&
     !kept.some((one) => one.generation !== generation && plan.isUpdatable(one));
   if (isComplete) {
@@ -65,6 +65,16 @@ export function refusePlacelessVersion(plan: ServicePlan): boolean {
   if (places.length === 0)
     decisions.push({ do: 'failVersion', service: key, generation, reason, to });
   return true;
+}
+
+/**
+ * Sites differ in their data and settings, so one site does not prove a version for the others.
+ * While a rollback is possible, each place has to stay ready for `provenAfter`. Otherwise a version
+ * that crashes a second after its start at the last site would count as working.
+ */
+function hasHeldUp({ context, service, spec }: ServicePlan, instance: InstanceRecord): boolean {
+  if (!isForEachPlace(spec) || !lastWorking(service)) return true;
+  return context.observations.isProven(instance, spec.update.provenAfter, context.nowMs);
 }
 
 /** The last version that worked, or else one of which an instance is ready. */
