@@ -10,12 +10,14 @@ import { runFormationSeed } from '../src/sim/formation/formation-run.ts';
 import { runGossipSeed } from '../src/sim/gossip/gossip-run.ts';
 import { runGroupSeed } from '../src/sim/group/group-run.ts';
 import { runRaftSeed } from '../src/sim/raft/raft-run.ts';
+import { runShopSeed } from '../src/sim/shops/shop-run.ts';
 import { runTasksSeed } from '../src/sim/tasks/task-run.ts';
 
 const HELP = `npm run sim -- [WHAT] [--seed X] [--seeds N] [--trace] [--twice] [--keep-going]
 
 WHAT
   deployments  whole deployments: root, clusters, nodes, requests (the default)
+  shops        a chain of shops with databases, tills, an operator and faults
   tasks        tasks in whole deployments
   users        self-organising services and their users
   formations   clusters that are formed from free nodes, changed and dissolved
@@ -75,6 +77,14 @@ const tasks: Simulation = {
   async run(seed, print) {
     const { knobs, digest, fired, ...figures } = await runTasksSeed(seed, print);
     return { digest, fired, figures: { clusters: knobs.clusters, ...figures } };
+  },
+};
+
+const shops: Simulation = {
+  command: 'npm run sim -- shops',
+  async run(seed, print) {
+    const { knobs: _, digest, fired, ...figures } = await runShopSeed(seed, print);
+    return { digest, fired, figures };
   },
 };
 
@@ -186,6 +196,7 @@ async function simulate(simulation: Simulation, first: number, count: number): P
 function simulationsOf(what: string): readonly Simulation[] | null {
   if (what === 'deployments') return [deployments];
   if (what === 'users') return [users];
+  if (what === 'shops') return [shops];
   if (what === 'tasks') return [tasks];
   if (what === 'formations') return [formations];
   if (what === 'gossip') return [gossip];

@@ -1,10 +1,10 @@
 /** Runs a node with the given settings, as an orchestrator or as a worker. */
 import type { Formation } from '../core/model/formation.ts';
+import type { ClusterListener } from '../drivers/cluster-listener.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { Store } from '../ports/store.ts';
 import type { InstanceHome, RunningAgent } from './agent.ts';
-import type { ClusterListener } from './cluster-listener.ts';
 import { isAnyAddress, parseListen } from './listen.ts';
 import type { Profile } from './profile.ts';
 import type { Upgrader } from './upgrader.ts';

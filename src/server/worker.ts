@@ -2,10 +2,10 @@
 import { publicKeyOf } from '../adapters/tls/child-sealer.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { closeAll } from '../drivers/close-all.ts';
+import { observeCluster } from '../drivers/cluster-listener.ts';
 import type { ParentLinkComponents } from '../drivers/parent-link.ts';
 import { SealingUplink } from '../drivers/sealing-uplink.ts';
 import { type RunningAgent, serveStreams, startAgent } from './agent.ts';
-import { observeCluster } from './cluster-listener.ts';
 import { MemberGossip } from './member-gossip.ts';
 import { openMembership, type ParentMembership } from './membership.ts';
 import type { NodeComponents, NodeParts, NodeSettings } from './run-node.ts';

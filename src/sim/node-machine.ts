@@ -14,6 +14,7 @@ import type { AgentInit } from '../core/agent/agent.ts';
 import type { OrchestratorInit } from '../core/orchestrator/contract.ts';
 import { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import { AgentDriver } from '../drivers/agent-driver.ts';
+import type { AgentDriverComponents } from '../drivers/agent-driver-components.ts';
 import { OrchestratorDriver } from '../drivers/orchestrator-driver.ts';
 import type { ParentLinkComponents } from '../drivers/parent-link.ts';
 import { TaskDriver } from '../drivers/task-driver.ts';
@@ -99,15 +100,16 @@ export class NodeMachine extends TreeMachine {
   }
 }
 
-/** The agent of a process on a machine that runs instances. */
+/** The agent of a process on a machine that runs instances. `own` replaces default components. */
 export function newAgent(
   machine: Machine & { readonly host: Host; readonly init: AgentInit },
   lifetime: ProcessLifetime,
   clock: Clock,
   parent: ParentLinkComponents,
+  own: Partial<AgentDriverComponents> = {},
 ): AgentDriver {
   const { host, init } = machine;
-  const store = new MemoryStore(machine.disk);
+  const store = own.store ?? new MemoryStore(machine.disk);
   return new AgentDriver(
     {
       clock,
@@ -157,6 +159,7 @@ export function newAgent(
       onStreamRequest: () => undefined,
       onImageRetention: () => undefined,
       onFailure: (error) => machine.failed(lifetime, error),
+      ...own,
     },
     init,
     () => machine.name,

@@ -48,7 +48,7 @@ export abstract class NodeWorld<Knobs extends NodeWorldKnobs> extends SimulatedW
     );
   }
 
-  protected newMachineComponents(): TreeMachineComponents {
+  newMachineComponents(): TreeMachineComponents {
     const { random, clock, network, trace } = this;
     const skewMs = integerBetween(random, -this.knobs.skewMs, this.knobs.skewMs);
     const driftPpm = integerBetween(random, -this.knobs.driftPpm, this.knobs.driftPpm);

@@ -29,8 +29,10 @@ export interface SourceFault {
 /**
  * The source of the broken program's file. Throws unless the code to replace occurs exactly once.
  */
-export function brokenSource({ file, find, replace }: SourceFault): string {
-  const source = readFileSync(join(root, file), 'utf8');
+export function brokenSource(
+  { file, find, replace }: SourceFault,
+  source = readFileSync(join(root, file), 'utf8'),
+): string {
   const pattern = patternOf(find);
   const times = [...source.matchAll(pattern)].length;
   if (times !== 1) throw new Error(`${file} has ${times} places to break, not one: ${find}`);
@@ -51,11 +53,13 @@ function patternOf(code: string): RegExp {
   return new RegExp(parts.join(gap), 'g');
 }
 
-/** The exports of `entry`, bundled with the fault. */
-export async function loadBroken<T>(entry: string, broken: SourceFault): Promise<T> {
-  const path = join(root, broken.file);
-  const contents = brokenSource(broken);
-  let isBroken = false;
+/** The exports of `entry`, bundled with the faults. */
+export async function loadBroken<T>(entry: string, ...faults: readonly SourceFault[]): Promise<T> {
+  const unused = new Map<string, string>();
+  for (const fault of faults) {
+    const path = join(root, fault.file);
+    unused.set(path, brokenSource(fault, unused.get(path)));
+  }
   const { outputFiles } = await build({
     absWorkingDir: root,
     entryPoints: [entry],
@@ -70,16 +74,16 @@ export async function loadBroken<T>(entry: string, broken: SourceFault): Promise
         name: 'break',
         setup({ onLoad }) {
           onLoad({ filter: /\.ts$/ }, (loaded) => {
-            if (loaded.path !== path) return undefined;
-            isBroken = true;
-            return { contents, loader: 'ts' };
+            const contents = unused.get(loaded.path);
+            unused.delete(loaded.path);
+            return contents === undefined ? undefined : { contents, loader: 'ts' };
           });
         },
       },
     ],
   });
   const [bundle] = outputFiles;
-  if (!isBroken || !bundle) throw new Error(`${entry} does not use ${broken.file}`);
+  if (unused.size > 0 || !bundle) throw new Error(`${entry} does not use ${[...unused.keys()]}`);
   return await import(`data:text/javascript;base64,${Buffer.from(bundle.text).toString('base64')}`);
 }
 

@@ -40,6 +40,11 @@ export class MachineClock {
     this.#sleptMs += ms;
   }
 
+  /** Time has passed on this machine without any event. Its timers do not notice. */
+  jump(ms: number): void {
+    this.#sleptMs -= ms;
+  }
+
   /** The clock for one process. Its timers end with the process. */
   of(lifetime: ProcessLifetime): Clock {
     return {

@@ -1,0 +1,159 @@
+/**
+ * The drivers in the process of a box. They start and stop in the same order as in
+ * server/orchestrator.ts: the node after its orchestrator, and before it when the process stops.
+ */
+import type { MemoryDisk } from '../../adapters/memory/disk.ts';
+import { MemoryLog } from '../../adapters/memory/log.ts';
+import { MemoryStore } from '../../adapters/memory/store.ts';
+import { sleep } from '../../async/sleep.ts';
+import { must } from '../../core/base/assert.ts';
+import { integerBetween, Prng } from '../../core/base/prng.ts';
+import type { Formation } from '../../core/model/formation.ts';
+import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { AgentDriver } from '../../drivers/agent-driver.ts';
+import {
+  type ClusterListener,
+  observeCluster,
+  observeHomeLink,
+} from '../../drivers/cluster-listener.ts';
+import { OrchestratorDriver } from '../../drivers/orchestrator-driver.ts';
+import { sha256 } from '../../drivers/sha256.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { silentLogger } from '../../ports/logger.ts';
+import type { ProcessLifetime } from '../kernel/machine-clock.ts';
+import { newAgent } from '../node-machine.ts';
+import { machineName } from '../uplink-network.ts';
+import type { Box } from './box.ts';
+import { joinRequests, type ShopWorld, SOFTWARE } from './shop-world.ts';
+import { ROOT } from './site.ts';
+
+/** What a box does, as its data directory says. */
+export interface BoxPart {
+  readonly disk: MemoryDisk;
+  /** The name of the orchestrator that it runs, if any. */
+  readonly orchestrates: string | null;
+  /** The orchestrator of its node. Null: it has no node. */
+  readonly parent: string | null;
+  /** For the founder of a micro cloud. */
+  readonly formation?: Formation;
+}
+
+export class BoxProcess {
+  /** Null until the orchestrator answers requests. */
+  orchestrator: OrchestratorDriver | null = null;
+  agent: AgentDriver | null = null;
+  readonly #world: ShopWorld;
+  readonly #box: Box;
+  readonly #part: BoxPart;
+  readonly #cluster: ClusterListener | undefined;
+  readonly #lifetime: ProcessLifetime = { isOver: false };
+  readonly #clock: Clock;
+  /** Resolves when all drivers run. */
+  readonly started: Promise<void>;
+  #stopped: Promise<void> | null = null;
+
+  constructor(world: ShopWorld, box: Box, cluster?: ClusterListener) {
+    this.#world = world;
+    this.#box = box;
+    this.#part = box.part;
+    this.#cluster = cluster;
+    this.#clock = box.clock.of(this.#lifetime);
+    this.started = this.#start();
+  }
+
+  /** SIGTERM. Never resolves if the process is killed first. */
+  stop(): Promise<void> {
+    this.#stopped ??= this.#stop();
+    return this.#stopped;
+  }
+
+  end(isPowerCut: boolean): void {
+    if (this.#lifetime.isOver) return;
+    const { network, random } = this.#world;
+    const { disk, orchestrates, parent } = this.#part;
+    this.#lifetime.isOver = true;
+    this.orchestrator = null;
+    this.agent = null;
+    disk.crash(random);
+    this.#box.host.processEnded(false);
+    if (orchestrates !== null) network.processEnded(orchestrates, isPowerCut);
+    if (parent !== null) network.processEnded(machineName(parent, this.#box.name), isPowerCut);
+  }
+
+  async #start(): Promise<void> {
+    const { orchestrates, parent } = this.#part;
+    if (orchestrates !== null) await this.#startOrchestrator(orchestrates);
+    if (parent !== null && !this.#lifetime.isOver) await this.#startAgent(parent);
+  }
+
+  async #stop(): Promise<void> {
+    await this.started;
+    await this.agent?.close();
+    // The other subsystems stop meanwhile, and the orchestrator reports that its node is gone.
+    await sleep(this.#clock, integerBetween(this.#world.random, 1, 1_000));
+    const { orchestrator } = this;
+    this.orchestrator = null;
+    await orchestrator?.close();
+    this.end(false);
+  }
+
+  async #startOrchestrator(name: string): Promise<void> {
+    const world = this.#world;
+    const box = this.#box;
+    const lifetime = this.#lifetime;
+    const { disk, formation, parent } = this.#part;
+    const driver: OrchestratorDriver = new OrchestratorDriver(
+      {
+        clock: this.#clock,
+        log: new MemoryLog(disk),
+        downlink: world.network.downlink(name, lifetime),
+        parent:
+          name === ROOT
+            ? null
+            : {
+                uplink: observeHomeLink(world.network.uplink(ROOT, name, lifetime), this.#cluster),
+                newSessionId: () => world.newId('session'),
+              },
+        logger: silentLogger,
+        onStreamRequest: () => undefined,
+        // A new micro cloud is complete once its members have heard each other's gossip.
+        onChildConnected: (member) => {
+          if (formation) driver.gossipHeard({ type: 'memberAlive', member });
+        },
+        onFailure: (error) => box.failed(lifetime, error),
+      },
+      new Orchestrator({
+        ...{ name, formation, software: SOFTWARE, policy: 'spread', hash: sha256 },
+        epoch: world.newId('epoch'),
+        random: new Prng(integerBetween(world.random, 0, 2 ** 31)),
+        entriesPerSnapshot: world.knobs.entriesPerSnapshot,
+        replica: { id: box.name, name: box.name, url: box.url, publicKeyFingerprint: box.key },
+      }),
+    );
+    driver.watch({
+      changed: () => undefined,
+      happened: ({ message, subject }) => world.trace.add(name, `${subject} ${message}`),
+    });
+    await driver.start();
+    driver.votersChanged([box.name]);
+    if (parent !== null && !driver.core.state.children.has(box.name))
+      for (const request of joinRequests(box.name, 'worker')) await driver.submit(request);
+    if (!lifetime.isOver) this.orchestrator = driver;
+  }
+
+  async #startAgent(parent: string): Promise<void> {
+    const world = this.#world;
+    const box = this.#box;
+    const uplink = world.network.uplink(parent, box.name, this.#lifetime);
+    const link = {
+      uplink: observeCluster(uplink, this.#cluster),
+      newSessionId: () => world.newId('session'),
+    };
+    this.agent = newAgent(box, this.#lifetime, this.#clock, link, {
+      store: new MemoryStore(this.#part.disk),
+      volumes: box.volumes,
+      openArtifacts: async () => must(box.site, 'a site').artifactPlacer(this.#clock),
+    });
+    await this.agent.start();
+  }
+}

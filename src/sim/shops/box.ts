@@ -1,0 +1,109 @@
+/** A simulated machine with one `tendril` process, which may be an orchestrator, a node or both. */
+import type { AgentInit } from '../../core/agent/agent.ts';
+import { integerBetween, Prng } from '../../core/base/prng.ts';
+import type { ClusterListener } from '../../drivers/cluster-listener.ts';
+import type { OrchestratorDriver } from '../../drivers/orchestrator-driver.ts';
+import { sha256 } from '../../drivers/sha256.ts';
+import { Machine } from '../kernel/machine.ts';
+import type { ProcessLifetime } from '../kernel/machine-clock.ts';
+import { type BoxPart, BoxProcess } from './box-process.ts';
+import { ShopHost } from './shop-host.ts';
+import { type ShopWorld, SOFTWARE } from './shop-world.ts';
+import { Cable, type Site } from './site.ts';
+import { VolumeDisk } from './volume-disk.ts';
+
+export interface BoxInit extends Pick<BoxPart, 'orchestrates' | 'parent'> {
+  readonly name: string;
+  /** Null for the root. */
+  readonly site: Site | null;
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+export type Shutdown = 'orderly' | 'kill' | 'powerCut';
+
+export class Box extends Machine {
+  readonly site: Site | null;
+  readonly host: ShopHost;
+  readonly init: AgentInit;
+  readonly volumes: VolumeDisk;
+  /** To the orchestrator of its site. */
+  readonly lan: Cable;
+  readonly url: string;
+  /** The fingerprint of its public key. */
+  readonly key: string;
+  part: BoxPart;
+  protected readonly world: ShopWorld;
+  protected process: BoxProcess | null = null;
+  /** The number of steps that keep it off. */
+  #shutdowns = 0;
+
+  constructor(world: ShopWorld, { labels, name, orchestrates, parent, site }: BoxInit) {
+    super(name, world.newMachineComponents());
+    this.world = world;
+    this.site = site;
+    this.url = `https://${name}:7443`;
+    this.key = sha256(name);
+    this.host = new ShopHost(world, this);
+    this.volumes = new VolumeDisk(() => sha256(world.newId('volume')).slice(0, 16));
+    this.lan = new Cable(world);
+    this.disk.syncMs = world.knobs.syncMs;
+    this.part = { disk: this.disk, orchestrates, parent };
+    this.init = {
+      ...{ name, labels, software: SOFTWARE, architecture: 'arm64', runtimes: ['process'] },
+      position: undefined,
+      total: this.host.init.total,
+      random: new Prng(integerBetween(world.random, 0, 2 ** 31)),
+    };
+  }
+
+  /** Null unless the box runs an orchestrator that answers requests. */
+  get orchestrator(): OrchestratorDriver | null {
+    return this.process?.orchestrator ?? null;
+  }
+
+  get hasAgent(): boolean {
+    return Boolean(this.process?.agent);
+  }
+
+  /** Ends the process. Returns the function that starts it again, unless it is kept off twice. */
+  shutDown(how: Shutdown): () => void {
+    this.#shutdowns += 1;
+    if (how === 'orderly') this.#stopInOrder();
+    else if (how === 'kill') this.kill();
+    else {
+      this.cutPower();
+      this.host.processEnded(true); // also if the process had ended before
+    }
+    return () => {
+      this.#shutdowns -= 1;
+      if (this.#shutdowns === 0) this.start();
+    };
+  }
+
+  protected async run(_lifetime: ProcessLifetime): Promise<void> {
+    await this.runPart();
+  }
+
+  protected runPart(cluster?: ClusterListener): Promise<void> {
+    this.process = new BoxProcess(this.world, this, cluster);
+    return this.process.started;
+  }
+
+  protected ended(isPowerCut: boolean): void {
+    this.process?.end(isPowerCut);
+    this.process = null;
+  }
+
+  #stopInOrder(): void {
+    const { starts } = this;
+    this.note('gets SIGTERM');
+    this.process?.stop().then(
+      () => {
+        if (this.starts !== starts) return;
+        this.kill();
+        if (this.#shutdowns === 0) this.start();
+      },
+      (error) => this.world.fail(error),
+    );
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * Compares the root with the boxes.
+ *
+ *  SH3. Once the links are back, what the root shows matches the programs that really run.
+ */
+
+import type { ServiceRecord } from '../../core/orchestrator/records.ts';
+import { serviceView } from '../../core/orchestrator/service-views.ts';
+import type { ViewContext } from '../../core/orchestrator/views.ts';
+import { volumeViews } from '../../core/orchestrator/volume-requests.ts';
+import { SERVICES } from './shop-services.ts';
+import type { ShopWorld } from './shop-world.ts';
+import { isForShop, sitesOf } from './uptime.ts';
+
+/** Empty if all services run at all of their sites, and the root shows exactly that. */
+export function findDifferences(world: ShopWorld): readonly string[] {
+  const root = world.viewOf(world.root);
+  if (!root) return ['the root is down'];
+  const { services, tasks } = root.state;
+  const hosts = world.boxes.map(({ host }) => host);
+  const volumes = volumeViews(root.state);
+  return [
+    ...world.sites.flatMap(({ leader, members, name }) =>
+      members
+        .filter((box) => !leader?.orchestrator?.core.hasSession(box.name))
+        .map((box) => `${box.name} is not connected to ${name}`),
+    ),
+    ...SERVICES.flatMap((name) => (services.has(name) ? [] : `the root lacks ${name}`)),
+    ...[...services.values()].flatMap((service) => compareService(world, root, service)),
+    ...hosts
+      .flatMap((host) => host.programs())
+      .filter(({ assignment }) => !services.has(assignment.service))
+      .map(({ assignment, box }) => `${box.name} runs ${assignment.id}, which the root lacks`),
+    ...world.sites
+      .filter((site) => !volumes.some((one) => one.name === 'db/data' && one.child === site.name))
+      .map(({ name }) => `the root lacks the volume of ${name}`),
+    ...[...tasks.runs.values()].flatMap(({ endedAtMs, id }) =>
+      endedAtMs === undefined ? `run ${id} has not ended` : [],
+    ),
+    ...hosts.flatMap(({ name, tasks }) => tasks.running().map((id) => `${name} still runs ${id}`)),
+  ].map((difference) => `SH3: ${difference}`);
+}
+
+function compareService(world: ShopWorld, root: ViewContext, service: ServiceRecord): string[] {
+  const { name, phase, reason, running, spec, wanted } = serviceView(service, root);
+  const sites = sitesOf(world, name);
+  const differences = world.sites.flatMap((site) => {
+    const count = spec.replicas === 'per-node' ? site.members.filter(isForShop).length : 1;
+    const shown = Array(sites.includes(site) ? count : 0).fill(spec.env.VERSION);
+    const real = world
+      .programsAt(site, name)
+      .map(({ assignment, isCrashing }) => (isCrashing ? 'crashing' : assignment.spec.env.VERSION));
+    return real.join() === shown.join()
+      ? []
+      : `${site.name} runs the versions [${real}] of ${name}, and the root wants [${shown}]`;
+  });
+  if (phase !== 'RUNNING' || running !== sites.length || wanted !== sites.length)
+    differences.push(`the root shows ${name} as ${phase} ${running}/${wanted} ${reason}`);
+  return differences;
+}

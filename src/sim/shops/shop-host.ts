@@ -1,0 +1,66 @@
+/** The programs on a box. Unlike a plain `Host`, it knows volumes and crashes bad releases. */
+import type { Assignment, Endpoint } from '../../core/model/messages.ts';
+import type { StartRequest } from '../../ports/runtime.ts';
+import { Host, type SimulatedRuntime } from '../runtime.ts';
+import type { Box } from './box.ts';
+import type { ShopWorld } from './shop-world.ts';
+
+const TOTAL = { cpuMilli: 4_000, memoryBytes: 2 ** 32, diskBytes: 2 ** 36 };
+const CRASHES_AFTER_MS = 1_000;
+
+export interface ShopProgram {
+  readonly box: Box;
+  readonly assignment: Assignment;
+  /** The `source` of its volume, if it has one. */
+  readonly volume: string | undefined;
+  readonly isCrashing: boolean;
+}
+
+export class ShopHost extends Host {
+  readonly #world: ShopWorld;
+  readonly #box: Box;
+  /** By instance, as of its last start. */
+  readonly #programs = new Map<string, ShopProgram>();
+
+  constructor(world: ShopWorld, box: Box) {
+    const { clock, knobs, random, trace } = world;
+    super(
+      { clock, random, trace, checkStart: (_, id) => this.#starts(id) },
+      { name: box.name, total: TOTAL, startMs: knobs.startMs, startFailureRate: 0 },
+    );
+    this.#world = world;
+    this.#box = box;
+  }
+
+  /** Those that run now. */
+  programs(): readonly ShopProgram[] {
+    return this.running().flatMap((id) => this.#programs.get(id) ?? []);
+  }
+
+  override start(runtime: SimulatedRuntime, request: StartRequest): Promise<readonly Endpoint[]> {
+    const { assignment, volumes } = request;
+    const box = this.#box;
+    const crashesAt = assignment.spec.env.CRASHES_AT;
+    const isCrashing = crashesAt === 'everywhere' || crashesAt === box.site?.name;
+    this.#programs.set(assignment.id, {
+      box,
+      assignment,
+      volume: volumes?.[0]?.source,
+      isCrashing,
+    });
+    return super.start(runtime, request);
+  }
+
+  override stop(runtime: SimulatedRuntime, id: string, graceMs: number): Promise<void> {
+    const program = this.programs().find(({ assignment }) => assignment.id === id);
+    if (program) this.#world.uptime.checkStop(program);
+    return super.stop(runtime, id, graceMs);
+  }
+
+  #starts(id: string): void {
+    const program = this.#programs.get(id);
+    if (!program) return;
+    this.#world.sales.checkStart(program);
+    if (program.isCrashing) this.#world.clock.startTimer(CRASHES_AFTER_MS, () => this.crash(id));
+  }
+}

@@ -1,0 +1,38 @@
+/** The knobs of a simulated chain of shops. The seed decides them. */
+import { chance, integerBetween, Prng, pick } from '../../core/base/prng.ts';
+import type { NodeWorldKnobs } from '../node-world.ts';
+import type { RoundPlan } from './steps.ts';
+
+export interface ShopKnobs extends NodeWorldKnobs {
+  /** The latency of an uplink in one direction. Jitter may double it. */
+  readonly latencyMs: number;
+  /** How long a site takes to download the artifact of a release. */
+  readonly downloadMs: number;
+  readonly tillReplicas: 'per-cluster' | 'per-node';
+  /** At sites with several boxes, services run only on the workers. */
+  readonly areWorkersOnly: boolean;
+  /** The number of random rounds, or the rounds themselves. */
+  readonly rounds: number | readonly RoundPlan[];
+  /** Whether days pass tick by tick, which takes minutes. Otherwise all clocks skip the hours. */
+  readonly ticksThroughDays: boolean;
+}
+
+export function shopKnobsOf(seed: number): ShopKnobs {
+  const random = new Prng(seed);
+  return {
+    seed,
+    latencyMs: pick(random, [5, 40, 150]),
+    downloadMs: integerBetween(random, 60_000, 90_000),
+    tillReplicas: pick(random, ['per-cluster', 'per-node']),
+    areWorkersOnly: chance(random, 0.5),
+    syncMs: pick(random, [1, 5, 40]),
+    keepAliveMs: pick(random, [10_000, 45_000]),
+    startMs: pick(random, [100, 2_000]),
+    startFailureRate: 0,
+    skewMs: pick(random, [0, 500, 120_000]),
+    driftPpm: pick(random, [0, 50]),
+    entriesPerSnapshot: pick(random, [16, 64, 4_096]),
+    rounds: 8,
+    ticksThroughDays: false,
+  };
+}

@@ -1,0 +1,102 @@
+/**
+ * One simulated run of the shop journey (ADR 0060). It has several rounds, in each of which a few
+ * operator actions and faults overlap. SH1 (sales.ts) and SH2 (uptime.ts) hold all the time, and
+ * SH3 (root-view.ts) after each round.
+ */
+import { Prng, type Random } from '../../core/base/prng.ts';
+import type { Print } from '../../core/raft/testing/digest.ts';
+import { SimulationFailure } from '../kernel/failure.ts';
+import type { RunSummary } from '../kernel/simulated-world.ts';
+import { findDifferences } from './root-view.ts';
+import { Round } from './round.ts';
+import { type ShopKnobs, shopKnobsOf } from './shop-knobs.ts';
+import { SERVICES } from './shop-services.ts';
+import { ShopWorld } from './shop-world.ts';
+import { planRound, type RoundPlan, STEPS } from './steps.ts';
+
+const SALE_EVERY_MS = 2_000;
+/** Steps begin within this time. It is about as long as an update of one site takes. */
+const STEPS_BEGIN_WITHIN_MS = 100_000;
+/** A rollout may first run into its deadline, and then be rolled back site by site. */
+const SETTLING = { withinMs: 30 * 60_000, restMs: 20_000, everyMs: 2_000 };
+
+interface ShopResult {
+  readonly sales: number;
+  readonly refusedSales: number;
+  /** How often each step was taken. */
+  readonly fired: Readonly<Record<string, number>>;
+}
+
+/** `own` replaces knobs of the seed, for example to choose the steps. */
+export async function runShopSeed(
+  seed: number,
+  print: Print = null,
+  own: Partial<ShopKnobs> = {},
+): Promise<ShopResult & RunSummary<ShopKnobs>> {
+  const world = new ShopWorld({ ...shopKnobsOf(seed), ...own }, print);
+  return await world.play(() => play(world));
+}
+
+async function play(world: ShopWorld): Promise<ShopResult> {
+  const { clock, knobs, sales, uptime } = world;
+  const random = new Prng(knobs.seed ^ 0x5409);
+  await world.complete(
+    open(new Round(world, random, { steps: [], site: 'ulm' })),
+    600_000,
+    'the shops open',
+  );
+  await world.settle(() => findDifferences(world), SETTLING);
+  const tick = (): void => {
+    sales.sell();
+    uptime.checkServices();
+    clock.startTimer(SALE_EVERY_MS, tick);
+  };
+  tick();
+  const rounds =
+    typeof knobs.rounds === 'number'
+      ? Array.from({ length: knobs.rounds }, () => planRound(random))
+      : knobs.rounds;
+  const fired: Record<string, number> = {};
+  for (const plan of rounds) {
+    await playRound(world, random, plan);
+    for (const name of plan.steps) fired[name] = (fired[name] ?? 0) + 1;
+  }
+  return { sales: sales.acknowledged, refusedSales: sales.refused, fired };
+}
+
+async function open(round: Round): Promise<void> {
+  await round.world.join();
+  for (const service of SERVICES) await round.release(service);
+}
+
+async function playRound(world: ShopWorld, random: Random, plan: RoundPlan): Promise<void> {
+  const { knobs, sales, sites, trace } = world;
+  const { steps } = plan;
+  const round = new Round(world, random, plan);
+  world.uptime.allowed = round.allowed;
+  trace.add('round', `${steps.join(', ')} at ${round.site.name}`);
+  const played = steps.map(async (name) => {
+    await round.wait([0, steps.length > 1 ? STEPS_BEGIN_WITHIN_MS : 0]);
+    trace.add('step', `${name} begins`);
+    await STEPS[name].run(round);
+    trace.add('step', `${name} is over`);
+  });
+  const withinMs = knobs.ticksThroughDays ? 3 * 86_400_000 : 3_600_000;
+  try {
+    await world.complete(Promise.all(played), withinMs, 'all steps are over');
+    await world.settle(() => findDifferences(world), SETTLING);
+    sales.checkDatabases();
+    const before = sites.map((site) => sales.countAt(site));
+    await world.run(2 * SALE_EVERY_MS);
+    const problems = [
+      ...sites.flatMap((site, at) =>
+        sales.countAt(site) === before[at] ? `SH2: ${site.name} cannot sell` : [],
+      ),
+      ...round.checks.flatMap((check) => check() ?? []),
+    ];
+    if (problems.length > 0) throw new SimulationFailure(problems.join('\n'));
+  } catch (error) {
+    trace.add('round', `fails: ${steps.join(', ')} at ${round.site.name}`);
+    throw error;
+  }
+}

@@ -1,0 +1,59 @@
+/** The services of the chain of shops, and the requests that release a version of them. */
+import type { ClientRequest } from '../../core/model/requests.ts';
+import { serviceSpecSchema } from '../../core/model/service.ts';
+import { sha256 } from '../../drivers/sha256.ts';
+import type { ShopKnobs } from './shop-knobs.ts';
+
+/** The services that run from the start. */
+export const SERVICES = ['db', 'till', 'reports'] as const;
+/** `kiosk` and `signs` exist only around a backup and its restore. */
+export type ServiceName = (typeof SERVICES)[number] | 'kiosk' | 'signs';
+
+/** The last one is the micro cloud. */
+export const SITE_NAMES = ['ulm', 'jena', 'graz', 'chain-south-linz'] as const;
+export type SiteName = (typeof SITE_NAMES)[number];
+/** The only site that runs `reports`. */
+export const HEAD_OFFICE = 'ulm';
+/** Boxes with these labels may run the services. */
+export const SHOP_LABELS = { shop: 'yes' };
+/** The hash of an artifact that no site can download. */
+export const MISSING_BLOB = sha256('missing');
+
+/** A release has at most one of these defects. */
+export interface ReleaseDefect {
+  /** The site at which the program crashes soon after its start, or `everywhere`. */
+  readonly crashesAt?: string;
+  readonly hasMisspeltLabel?: true;
+  readonly hasMissingArtifact?: true;
+}
+
+export function releaseRequests(
+  { tillReplicas }: ShopKnobs,
+  name: ServiceName,
+  version: string,
+  defect: ReleaseDefect = {},
+): readonly ClientRequest[] {
+  const artifact = `${name}-${version}`;
+  const blob = { sha256: defect.hasMissingArtifact ? MISSING_BLOB : sha256(artifact), bytes: 1e7 };
+  const labels = defect.hasMisspeltLabel ? { shop: 'yse' } : SHOP_LABELS;
+  const volumes = [{ name: 'data', path: 'data' }];
+  const own = {
+    db: { replicas: 'per-cluster', volumes, ports: [{ name: 'sql' }] },
+    till: { replicas: tillReplicas, uses: [{ service: 'db' }] },
+    reports: { replicas: 1, volumes, placement: { labels, cluster: HEAD_OFFICE } },
+    kiosk: { replicas: 'per-cluster', artifacts: [] },
+    signs: { replicas: 'per-cluster', artifacts: [] },
+  }[name];
+  const spec = serviceSpecSchema.parse({
+    runtime: 'process',
+    command: [name],
+    env: { VERSION: version, CRASHES_AT: defect.crashesAt ?? '' },
+    artifacts: [{ name: artifact, path: 'program' }],
+    placement: { labels },
+    ...own,
+  });
+  return [
+    { type: 'applyResource', kind: 'Artifact', name: artifact, labels: {}, spec: blob },
+    { type: 'applyService', name, labels: {}, spec },
+  ];
+}

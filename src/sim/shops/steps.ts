@@ -1,0 +1,144 @@
+/**
+ * The steps of the simulated shop journey, and which of them may overlap. To cover a new operation
+ * or fault, add a row to `STEPS`. To cover a combination that Tendril has learnt to handle, delete
+ * its row from `KNOWN_GAPS`.
+ */
+import { integerBetween, pick, type Random } from '../../core/base/prng.ts';
+import * as faults from './fault-steps.ts';
+import * as operator from './operator-steps.ts';
+import type { Round } from './round.ts';
+import { SITE_NAMES, type SiteName } from './shop-services.ts';
+
+/**
+ * - `isolates`: a site and the root lose each other.
+ * - `isolatesLong`: the same, for long enough that the root counts the site as lost.
+ * - `defers`: a site cannot start instances for a while, so that a rollout skips it.
+ * - `releases`: it uploads an artifact and applies a service.
+ * - `restores`: the root returns to an earlier state.
+ */
+type StepTrait = 'isolates' | 'isolatesLong' | 'defers' | 'releases' | 'restores';
+
+interface ShopStep {
+  readonly traits: readonly StepTrait[];
+  /** Resolves when the operator is done, or the fault is over. */
+  readonly run: (round: Round) => Promise<void>;
+}
+
+const step = (traits: ShopStep['traits'], run: ShopStep['run']): ShopStep => ({ traits, run });
+const RELEASE = ['releases'] as const;
+const OUTAGE = ['isolates', 'defers'] as const;
+const LONG_OUTAGE = [...OUTAGE, 'isolatesLong'] as const;
+const RESTORE = [...LONG_OUTAGE, ...RELEASE, 'restores'] as const;
+
+const OPERATOR_STEPS = {
+  update: step(RELEASE, (r) => operator.update(r, operator.pickPerSiteService(r))),
+  updateSingleInstance: step(RELEASE, (r) => operator.update(r, 'reports')),
+  crashingUpdate: step(RELEASE, (r) => operator.releaseBadVersion(r, { crashesAt: 'everywhere' })),
+  crashingAtOneSite: step(RELEASE, (r) =>
+    operator.releaseBadVersion(r, { crashesAt: r.site.name }),
+  ),
+  misspeltLabel: step(RELEASE, (r) => operator.releaseBadVersion(r, { hasMisspeltLabel: true })),
+  missingArtifact: step(RELEASE, (r) =>
+    operator.releaseBadVersion(r, { hasMissingArtifact: true }),
+  ),
+  rollback: step([], (r) => operator.replaceInstances(r, 'rollbackService')),
+  restartService: step([], (r) => operator.replaceInstances(r, 'restartService')),
+  cordonBox: step(['defers'], (r) => operator.cordon(r, r.site, r.pickBox().name)),
+  cordonSite: step(['defers'], (r) => operator.cordon(r, r.world.root, r.site.name)),
+  drain: step(['defers'], operator.drain),
+  restartBox: step(OUTAGE, (r) => r.keepOff(r.pickBox(), 'orderly', [1_000, 10_000])),
+  upgrade: step(OUTAGE, operator.upgrade),
+  deleteAndApply: step(RELEASE, operator.deleteAndApply),
+  restoreCopy: step(RESTORE, (r) => operator.backUpAndRestore(r, 'copy')),
+  restoreSnapshot: step(RESTORE, (r) => operator.backUpAndRestore(r, 'snapshot')),
+  task: step([], (r) => operator.runTask(r, 1)),
+  taskAtEverySite: step([], (r) => operator.runTask(r, 'per-cluster')),
+};
+
+const FAULT_STEPS = {
+  cutUplink: step(LONG_OUTAGE, (r) => faults.cutUplink(r, [5_000, 400_000])),
+  slowUplink: step([], faults.slowUplink),
+  offlineForDays: step(LONG_OUTAGE, faults.stayOfflineForDays),
+  cutLan: step(['defers'], faults.cutLan),
+  killBox: step(OUTAGE, (r) => r.keepOff(r.pickBox(), 'kill', [500, 20_000])),
+  powerCut: step(LONG_OUTAGE, (r) => r.keepOff(r.pickBox(), 'powerCut', [5_000, 180_000])),
+  rootPowerCut: step(LONG_OUTAGE, (r) => r.keepOff(r.world.root, 'powerCut', [5_000, 180_000])),
+  loseCloudWorker: step(['defers'], faults.loseCloudWorker),
+  crashDatabase: step([], faults.crashDatabase),
+  bootWithoutDisk: step(LONG_OUTAGE, faults.bootWithoutDisk),
+};
+
+export const STEPS = { ...OPERATOR_STEPS, ...FAULT_STEPS };
+export type StepName = keyof typeof STEPS;
+
+/** No round has both. Each names a step or a trait. */
+interface ExcludedOverlap {
+  readonly pair: readonly [StepName | StepTrait, StepName | StepTrait];
+  readonly because: string;
+}
+
+/** Combinations that Tendril does not handle yet. Nothing else is excluded for that reason. */
+const KNOWN_GAPS: readonly ExcludedOverlap[] = [
+  {
+    pair: ['updateSingleInstance', 'isolates'],
+    because: 'the root stops the old instance, and needs the uplink to activate the new one',
+  },
+  {
+    pair: ['crashingUpdate', 'isolates'],
+    because: 'only the root rolls back, so an offline site keeps a version that crashes',
+  },
+  {
+    pair: ['crashingAtOneSite', 'defers'],
+    because: 'a version that has worked elsewhere is not rolled back when a skipped site tries it',
+  },
+  {
+    pair: ['taskAtEverySite', 'isolatesLong'],
+    because: 'a run gives up on an offline site, or leaves it out',
+  },
+  {
+    pair: ['deleteAndApply', 'isolatesLong'],
+    because: 'the name of a deleted service stays blocked until the last site is back',
+  },
+];
+
+/** Combinations in which the operator's own requests contradict each other. */
+const CONTRADICTIONS: readonly ExcludedOverlap[] = [
+  { pair: ['deleteAndApply', 'releases'], because: 'the service is being deleted' },
+  { pair: ['restores', 'releases'], because: 'the restore may remove the artifact' },
+  { pair: ['restores', 'cordonSite'], because: 'the restore may bring the cordon back' },
+];
+
+export interface RoundPlan {
+  readonly steps: readonly StepName[];
+  /** Most steps hit this site, so that they meet. */
+  readonly site: SiteName;
+}
+
+/** One or two actions of the operator and up to two faults, which may all overlap. */
+export function planRound(random: Random): RoundPlan {
+  const names = Object.keys(STEPS).filter((name): name is StepName => name in STEPS);
+  const picked: StepName[] = [];
+  const add = (table: object, count: number): void => {
+    for (let at = 0; at < count; at += 1) {
+      const fitting = names.filter((name) => picked.every((other) => mayOverlap(name, other)));
+      picked.push(
+        pick(
+          random,
+          fitting.filter((name) => name in table),
+        ),
+      );
+    }
+  };
+  add(OPERATOR_STEPS, integerBetween(random, 1, 2));
+  add(FAULT_STEPS, integerBetween(random, 0, 2));
+  return { steps: picked, site: pick(random, SITE_NAMES) };
+}
+
+function mayOverlap(one: StepName, other: StepName): boolean {
+  const is = (name: StepName, what: string) =>
+    name === what || STEPS[name].traits.some((trait) => trait === what);
+  const isExcluded = [...KNOWN_GAPS, ...CONTRADICTIONS].some(
+    ({ pair: [a, b] }) => (is(one, a) && is(other, b)) || (is(one, b) && is(other, a)),
+  );
+  return one !== other && !isExcluded;
+}

@@ -1,0 +1,81 @@
+/**
+ * The volumes of a simulated box. Each holds the numbers of the sales that were written to it. As
+ * in adapters/native/volume-folders.ts, the core decides whether a folder may be used.
+ */
+import { checkVolume } from '../../core/agent/volume-check.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { Assignment } from '../../core/model/messages.ts';
+import { volumeOwner } from '../../core/model/volume.ts';
+import type { VolumeReport } from '../../core/model/volume-ids.ts';
+import type { PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
+
+interface SalesFolder {
+  readonly id: string;
+  readonly sales: number[];
+}
+
+export class VolumeDisk implements VolumeFolders {
+  /** While false, the mount point is an ordinary folder without the data. */
+  isMounted = true;
+  readonly #newId: () => string;
+  /** All three by volume, such as `db.1/data`. The used ids are on the system disk. */
+  readonly #onDisk = new Map<string, SalesFolder>();
+  readonly #underMountPoint = new Map<string, SalesFolder>();
+  readonly #usedIds = new Map<string, string>();
+
+  constructor(newId: () => string) {
+    this.#newId = newId;
+  }
+
+  get #folders(): Map<string, SalesFolder> {
+    return this.isMounted ? this.#onDisk : this.#underMountPoint;
+  }
+
+  /** `source`: as in `PlacedVolume`. */
+  salesIn(source: string): number[] {
+    return this.#folders.get(source)?.sales ?? [];
+  }
+
+  /** Whether the disk, mounted or not, has a volume of the service. */
+  hasDataOf(service: string): boolean {
+    return [...this.#onDisk.keys()].some((source) => source.startsWith(`${service}.`));
+  }
+
+  async place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
+    return volumesOf(assignment).map(({ name, path, source }) => {
+      const id = this.#folders.get(source)?.id ?? null;
+      const verdict = checkVolume(
+        { id, folder: id === null ? 'absent' : 'present' },
+        this.#usedIds.get(source) ?? null,
+        assignment.knownVolumes?.filter((known) => known.name === name) ?? [],
+      );
+      if (verdict.action === 'wait')
+        throw new CodedError('volume_missing', `${source} ${verdict.problem}`);
+      if (verdict.action === 'create') this.#folders.set(source, { id: this.#newId(), sales: [] });
+      return { path, source };
+    });
+  }
+
+  async markUsed(assignment: Assignment): Promise<void> {
+    for (const { source } of volumesOf(assignment)) {
+      const folder = this.#folders.get(source);
+      if (folder) this.#usedIds.set(source, folder.id);
+    }
+  }
+
+  async list(): Promise<readonly VolumeReport[]> {
+    return [...this.#usedIds].sort().map(([name, id]) => {
+      const state = this.#folders.get(name)?.id === id ? 'present' : 'missing';
+      return { name, id, state };
+    });
+  }
+
+  async remove(owner: string, name: string): Promise<void> {
+    this.#folders.delete(`${owner}/${name}`);
+    this.#usedIds.delete(`${owner}/${name}`);
+  }
+}
+
+function volumesOf({ id, service, spec }: Assignment) {
+  return spec.volumes.map((one) => ({ ...one, source: `${volumeOwner(id, service)}/${one.name}` }));
+}

@@ -1,0 +1,133 @@
+/**
+ * Rounds of the shop simulation that Tendril once failed, each with the edits that bring the bug
+ * back. test/sim/shops.test.ts shows that the rounds pass, and test/broken/broken-shops.test.ts
+ * that they fail with the edits.
+ */
+import type { ShopKnobs } from '../../src/sim/shops/shop-knobs.ts';
+import type { RoundPlan } from '../../src/sim/shops/steps.ts';
+import type { SourceFault } from './broken-program.ts';
+
+interface ShopCase {
+  readonly round: RoundPlan;
+  readonly reverts: readonly SourceFault[];
+  readonly caught: RegExp;
+}
+
+export const SHOP_CASE_SEED = 1;
+
+export function knobsOfCase({ round }: ShopCase): Partial<ShopKnobs> {
+  return { rounds: [round], areWorkersOnly: true };
+}
+
+const ORCHESTRATOR = 'src/core/orchestrator';
+
+const FORGETS_UNAVAILABLE_NODES: SourceFault = {
+  file: 'src/core/capacity/summaries.ts',
+  find: 'return { ...NO_NODES, unavailable };',
+  replace: 'return NO_NODES;',
+};
+
+export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
+  'a till never writes to the database of another shop': {
+    round: { steps: ['crashDatabase'], site: 'jena' },
+    reverts: [
+      {
+        file: `${ORCHESTRATOR}/site-scope.ts`,
+        find: "return scope !== 'anywhere' && spec !== undefined && isForEachPlace(spec);",
+        replace: 'return false;',
+      },
+    ],
+    caught: /SH1: a sale of \S+ was written to/,
+  },
+  'a database does not start without its disk': {
+    round: { steps: ['bootWithoutDisk'], site: 'jena' },
+    reverts: [
+      {
+        file: 'src/core/agent/volume-check.ts',
+        find: "return { action: 'wait', problem: describeProblem(disk) };",
+        replace: "return { action: 'create' };",
+      },
+    ],
+    caught: /SH1: \S+ on jena lacks \d+ of \d+ sales/,
+  },
+  'a micro cloud keeps an offline box that has the database': {
+    round: { steps: ['loseCloudWorker'], site: 'chain-south-linz' },
+    reverts: [
+      {
+        file: `${ORCHESTRATOR}/child-formations.ts`,
+        find: '...(holders.length > 0 && { holders }),',
+        replace: '',
+      },
+      {
+        file: `${ORCHESTRATOR}/child-formations.ts`,
+        find: '(!one.lost || hasVolumes(state, one))',
+        replace: '!one.lost',
+      },
+      {
+        file: `${ORCHESTRATOR}/volumes.ts`,
+        find: 'hasAnyAt(child: string): boolean {',
+        replace: 'hasAnyAt(child: string): boolean { return false;',
+      },
+    ],
+    caught: /SH1: \S+ on linz-3 lacks \d+ of \d+ sales/,
+  },
+  'a cordon of the only box stops nothing': {
+    round: { steps: ['cordonBox'], site: 'jena' },
+    reverts: [FORGETS_UNAVAILABLE_NODES],
+    caught: /SH2: \S+ on jena is stopped without an update/,
+  },
+  'an upgrade stops nothing': {
+    round: { steps: ['upgrade'], site: 'jena' },
+    reverts: [FORGETS_UNAVAILABLE_NODES],
+    caught: /SH2: .* is stopped without an update/,
+  },
+  'an offline worker does not take a service away from its site': {
+    round: { steps: ['cutLan'], site: 'graz' },
+    reverts: [FORGETS_UNAVAILABLE_NODES],
+    caught: /SH2: \S+ on graz-2 is stopped without an update/,
+  },
+  'an update downloads its artifact before it stops the database': {
+    round: { steps: ['update'], site: 'jena' },
+    reverts: [
+      {
+        file: `${ORCHESTRATOR}/staging.ts`,
+        find: 'return plan.context.observations.reportOf(instance)?.isStaged === true;',
+        replace: 'return true;',
+      },
+    ],
+    caught: /SH2: \S+ has been without db/,
+  },
+  'a misspelt label stops nothing': {
+    round: { steps: ['misspeltLabel'], site: 'jena' },
+    reverts: [
+      {
+        file: `${ORCHESTRATOR}/update-progress.ts`,
+        find: "if (places.some((place) => place !== 'unknown')) return false;",
+        replace: 'return false;',
+      },
+    ],
+    caught: /SH2: .* is stopped without an update/,
+  },
+  'a version that crashes only at the last site is rolled back': {
+    round: { steps: ['crashingAtOneSite'], site: 'chain-south-linz' },
+    reverts: [
+      {
+        file: `${ORCHESTRATOR}/update-progress.ts`,
+        find: 'present.every((one) => plan.isProven(one) && hasHeldUp(plan, one))',
+        replace: 'present.every((one) => plan.isProven(one))',
+      },
+    ],
+    caught: /SH2: chain-south-linz has been without db/,
+  },
+  'a site that was offline during a restore converges': {
+    round: { steps: ['restoreSnapshot'], site: 'jena' },
+    reverts: [
+      {
+        file: `${ORCHESTRATOR}/version-stamps.ts`,
+        find: 'epoch === stampedEpoch(state, member, version)',
+        replace: 'epoch.startsWith(state.epoch)',
+      },
+    ],
+    caught: /SH3: /,
+  },
+};

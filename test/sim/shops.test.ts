@@ -1,0 +1,43 @@
+/** The shop journey in virtual time: SH1 to SH3 of src/sim/shops. */
+import { expect, it } from 'vitest';
+import { Prng } from '../../src/core/base/prng.ts';
+import { runShopSeed } from '../../src/sim/shops/shop-run.ts';
+import { planRound, STEPS } from '../../src/sim/shops/steps.ts';
+import { series } from '../rig/series.ts';
+import { knobsOfCase, SHOP_CASE_SEED, SHOP_CASES } from './shop-cases.ts';
+
+const SEEDS = Array.from({ length: series(3, 100) }, (_, at) => at + 1);
+/** Two days take minutes when no clock skips. */
+const DAYS_TIMEOUT_MS = series(120_000, 3_600_000);
+
+it.each(SEEDS)('the shops keep their sales and their services with seed %i', async (seed) => {
+  const { sales } = await runShopSeed(seed);
+  expect(sales).toBeGreaterThan(1_000);
+});
+
+it.each(Object.entries(SHOP_CASES))('%s', async (_, shopCase) => {
+  const { sales } = await runShopSeed(SHOP_CASE_SEED, null, knobsOfCase(shopCase));
+  expect(sales).toBeGreaterThan(0);
+});
+
+it(
+  'a shop that is offline for days keeps selling, and then gets the update that it has missed',
+  async () => {
+    const rounds = [{ steps: ['offlineForDays', 'update'], site: 'jena' }] as const;
+    const ticksThroughDays = series(0, 1) === 1;
+    const { refusedSales, sales } = await runShopSeed(1, null, { rounds, ticksThroughDays });
+    expect(refusedSales).toBeLessThan(sales / 10);
+  },
+  DAYS_TIMEOUT_MS,
+);
+
+it('random rounds use every step', () => {
+  const random = new Prng(1);
+  const used = new Set(Array.from({ length: 500 }, () => planRound(random).steps).flat());
+  expect([...used].sort()).toEqual(Object.keys(STEPS).sort());
+});
+
+it('is the same each time', async () => {
+  const run = () => runShopSeed(4, null, { rounds: 2 });
+  expect(await run()).toEqual(await run());
+});
