@@ -3,24 +3,15 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { must } from '../../src/core/base/assert.ts';
+import { readBackupGuide } from '../rig/backup-guide.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 
-const GUIDE = readFileSync(new URL('../../docs/operations.md', import.meta.url), 'utf8');
-
-/** Runs the first shell block after the heading. The rig takes the place of systemd. */
-async function followGuide({ directory, root }: Deployment, heading: string): Promise<void> {
-  const section = GUIDE.slice(GUIDE.indexOf(`${heading}\n`));
-  const lines = must(section.split('```')[1], 'a shell block').trim().split('\n').slice(1);
-  expect([lines.shift(), lines.pop()]).toEqual([
-    'systemctl stop tendril',
-    'systemctl start tendril',
-  ]);
+async function followGuide(
+  { directory, root }: Deployment,
+  heading: '## Backup' | '### Restore',
+): Promise<void> {
+  const script = readBackupGuide(heading, { data: root.directory, backups: directory });
   if (root.isRunning) await root.stop();
-  const script = lines
-    .join('\n')
-    .replaceAll('/var/lib/tendril', root.directory)
-    .replaceAll('/var/backups', directory);
   execFileSync('sh', ['-ec', script]);
   await root.start();
 }

@@ -1,6 +1,6 @@
 /** Runs a TypeScript file of the tests as a process of its own, to be killed. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ export async function buildProgram(sourceFile: string): Promise<string> {
   const name = createHash('sha256').update(sourceFile).digest('hex').slice(0, 16);
   const outfile = join(ROOT, 'node_modules/.cache/tendril-test', `${name}.mjs`);
   // Several test files build the same program at once, and one may run it already.
-  const unfinished = `${outfile}.${process.pid}`;
+  const unfinished = `${outfile}.${randomUUID()}`;
   await build({
     entryPoints: [sourceFile],
     outfile: unfinished,

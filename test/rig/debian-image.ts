@@ -9,7 +9,7 @@ import { existsSync, statSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import type { EngineRig } from './docker.ts';
+import { type EngineRig, startDockerRig } from './docker.ts';
 
 const run = promisify(execFile);
 const CACHE = '/var/cache/tendril-tests/images';
@@ -61,6 +61,33 @@ export async function loadImage(
 ): Promise<string> {
   await engine.docker('load', '--quiet', '--input', image.archive);
   return image.name;
+}
+
+/**
+ * Returns a cached `--data-root` of Docker that contains these images. A test that starts many
+ * engines copies it for each of them, which is several times cheaper than loading the images.
+ */
+export async function buildDataRoot(images: readonly CachedImage[]): Promise<string> {
+  const { stdout: version } = await run('dockerd', ['--version']);
+  const dataRoot = join(CACHE, `docker-${sha256(JSON.stringify([images, version])).slice(0, 16)}`);
+  if (existsSync(dataRoot)) return dataRoot;
+
+  const scratch = await mkdtemp(`${dataRoot}.`);
+  try {
+    const engine = await startDockerRig({ own: true, flags: ['--data-root', scratch] });
+    try {
+      for (const image of images) await loadImage(engine, image);
+    } finally {
+      await engine.stop();
+    }
+    await rm(join(scratch, 'network'), { recursive: true, force: true });
+    await rename(scratch, dataRoot).catch((error: unknown) => {
+      if (!existsSync(dataRoot)) throw error; // Otherwise another test was faster.
+    });
+  } finally {
+    await rm(scratch, { recursive: true, force: true });
+  }
+  return dataRoot;
 }
 
 async function listLibraries(programs: readonly string[]): Promise<string[]> {

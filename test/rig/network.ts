@@ -6,6 +6,7 @@
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -20,6 +21,11 @@ const run = promisify(execFile);
 const RIG = join(import.meta.dirname, '../../test/rig');
 
 const ROUTER_ADDRESS = '192.168.1.1';
+/** Without its own address, a bridge takes that of a port, which changes in `plugIn`. */
+const ROUTER_MAC = '02:00:00:00:00:01';
+
+/** Counts the networks of this process, so that several can exist at once. */
+let opened = 0;
 
 /** Where a process lives. */
 export interface NetworkHost {
@@ -48,6 +54,8 @@ export class Network {
   readonly #links = new Map<string, Link>();
   /** The hosts behind each router. */
   readonly #sites = new Map<string, Promise<string[]>>();
+  /** Where each host behind a router is plugged in. */
+  readonly #sockets = new Map<string, { readonly router: string; readonly number: number }>();
   readonly #relays: ChildProcess[] = [];
   readonly #servers: Server[] = [];
 
@@ -59,7 +67,7 @@ export class Network {
 
   static async open(): Promise<Network> {
     const program = await buildProgram(join(RIG, 'switch.ts'));
-    const prefix = `tdl${process.pid}`;
+    const prefix = `tdl${process.pid}.${++opened}`;
     await ip('netns', 'add', prefix);
     const directory = await mkdtemp(join(tmpdir(), 'tendril-net-'));
     const links = new SwitchProcess([...enter(prefix), process.execPath, program]);
@@ -92,22 +100,44 @@ export class Network {
     const site = this.#sites.get(router) ?? this.#addRouter(router).then((): string[] => []);
     this.#sites.set(router, site);
     const number = (await site).push(name) + 1;
-    const [space, outside, device] = [this.#space(name), this.#space(router), `lan${number}`];
-    const address = `192.168.1.${number}`;
+    this.#sockets.set(name, { router, number });
+    await this.plugIn(name);
+    return this.#host(name, `192.168.1.${number}`);
+  }
+
+  /** Disconnects a host without notice to its peers, as a power cut does. */
+  async unplug(name: string): Promise<void> {
+    await ip('-n', this.#space(name), 'link', 'set', 'out', 'down');
+  }
+
+  /**
+   * Reconnects a host. A host behind a router gets a new namespace with the same address, so its
+   * firewall rules and bridges are gone, as after a boot.
+   */
+  async plugIn(name: string): Promise<void> {
+    const space = this.#space(name);
+    const socket = this.#sockets.get(name);
+    if (!socket) return void (await ip('-n', space, 'link', 'set', 'out', 'up'));
+    const [outside, device] = [this.#space(socket.router), `lan${socket.number}`];
+    if (existsSync(this.pathOf(name))) {
+      await ip('-n', outside, 'link', 'delete', device);
+      await ip('netns', 'delete', space);
+    }
+    // A fixed hardware address keeps the ARP caches of its neighbours valid.
+    const hardwareAddress = `02:00:00:00:00:${socket.number.toString(16).padStart(2, '0')}`;
     await ip('netns', 'add', space);
     await ip('-n', outside, 'link', 'add', device, 'type', 'veth', 'peer', 'out', 'netns', space);
     await ip('-n', outside, 'link', 'set', device, 'master', 'lan', 'up');
     await ip('-n', space, 'link', 'set', 'lo', 'up');
-    await ip('-n', space, 'address', 'add', `${address}/24`, 'dev', 'out');
-    await ip('-n', space, 'link', 'set', 'out', 'up');
+    await ip('-n', space, 'address', 'add', `192.168.1.${socket.number}/24`, 'dev', 'out');
+    await ip('-n', space, 'link', 'set', 'out', 'address', hardwareAddress, 'up');
     await ip('-n', space, 'route', 'add', 'default', 'via', ROUTER_ADDRESS);
-    return this.#host(name, address);
   }
 
   async #addRouter(name: string): Promise<void> {
     await this.add(name);
     const space = this.#space(name);
-    await ip('-n', space, 'link', 'add', 'lan', 'up', 'type', 'bridge');
+    await ip('-n', space, 'link', 'add', 'lan', 'up', 'address', ROUTER_MAC, 'type', 'bridge');
     await ip('-n', space, 'address', 'add', `${ROUTER_ADDRESS}/24`, 'dev', 'lan');
     await this.#runAt(name, 'sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward');
     const chain = 'type nat hook postrouting priority 100; oifname "out" masquerade;';
@@ -172,6 +202,18 @@ export class Network {
   limitRate(name: string, megabits: number): Promise<void> {
     const queue = `tbf rate ${megabits}mbit burst 32k latency 400ms`.split(' ');
     return this.#runAt(name, 'tc', 'qdisc', 'add', 'dev', 'out', 'root', ...queue);
+  }
+
+  /** Limits what a router forwards to its hosts, until the result is called. */
+  async limitDownlink(router: string, kilobits: number): Promise<() => Promise<void>> {
+    const queue = `tbf rate ${kilobits}kbit burst 16k latency 400ms`.split(' ');
+    await this.#runAt(router, 'tc', 'qdisc', 'add', 'dev', 'lan', 'root', ...queue);
+    return () => this.#runAt(router, 'tc', 'qdisc', 'delete', 'dev', 'lan', 'root');
+  }
+
+  /** Cuts or restores the link between two hosts, in both directions. */
+  async setCut(one: string, other: string, isCut: boolean): Promise<void> {
+    await this.#change([this.#link(one, other), this.#link(other, one)], { isCut });
   }
 
   /** Drops the packets that `from` sends to `to`. */
