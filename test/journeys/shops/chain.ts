@@ -1,0 +1,163 @@
+/** The chain of shops: its network and machines, and the operator's access to the root. */
+import { join } from 'node:path';
+import { must } from '../../../src/core/base/assert.ts';
+import { buildDataRoot } from '../../rig/debian-image.ts';
+import { buildMosquittoImage } from '../../rig/mosquitto-image.ts';
+import type { Network, NetworkHost } from '../../rig/network.ts';
+import { buildPostgresImage } from '../../rig/postgres-image.ts';
+import { rawRequest } from '../../rig/raw-request.ts';
+import { PROGRAM } from '../../rig/tendril-process.ts';
+import {
+  BOXES,
+  type BoxName,
+  HQ,
+  listSuitableBoxes,
+  type MachineName,
+  type ShopName,
+  SITES,
+} from './layout.ts';
+import { ShopMachine } from './machine.ts';
+import type { Timeline } from './timeline.ts';
+
+const PORT = 7443;
+
+/** One box of each site has this label, so the site has no matching node while it is offline. */
+export const BROKER_LABEL = 'radio';
+
+/** Shared by seeds that run side by side. */
+let dockerDataRoot: Promise<string> | undefined;
+
+export function routerOf(site: ShopName): string {
+  return `${site}-router`;
+}
+
+export class ShopChain {
+  readonly network: Network;
+  readonly #timeline: Timeline;
+  readonly #folders: { readonly disks: string; readonly logs: string };
+  readonly #machines = new Map<MachineName, ShopMachine>();
+  #access = { address: '', localPort: 0, token: '', caPem: '' };
+
+  constructor(
+    components: { readonly network: Network; readonly timeline: Timeline },
+    folders: { readonly disks: string; readonly logs: string },
+  ) {
+    this.network = components.network;
+    this.#timeline = components.timeline;
+    this.#folders = folders;
+  }
+
+  machine(name: MachineName): ShopMachine {
+    return must(this.#machines.get(name), `the machine ${name}`);
+  }
+
+  /** Boots all machines, and joins the sites to the root. */
+  async open(): Promise<void> {
+    dockerDataRoot ??= Promise.all([buildPostgresImage(), buildMosquittoImage()]).then(
+      buildDataRoot,
+    );
+    const dataRoot = await dockerDataRoot;
+    const boxes: ShopMachine[] = [];
+    for (const site of SITES)
+      for (const name of BOXES[site])
+        boxes.push(this.#add(name, await this.network.addBehind(routerOf(site), name)));
+    const boot = async (box: ShopMachine) => {
+      await box.installImages(dataRoot);
+      await box.powerOn();
+    };
+    await settleAll([this.#openRoot(), ...boxes.map(boot)]);
+    const token = await this.tendril('token', 'create', '--role', 'cluster', '--uses', '3');
+    await settleAll(SITES.map((site) => this.#joinSite(site, token)));
+  }
+
+  async #openRoot(): Promise<void> {
+    const host = await this.network.add(HQ);
+    const hq = this.#add(HQ, host);
+    await hq.powerOn();
+    await hq.startTendril('--name', HQ, '--no-worker', '--advertise', hq.address);
+    this.#access = {
+      address: hq.address,
+      localPort: await host.entrance(PORT),
+      token: hq.readDocument('admin-token').trim(),
+      caPem: hq.readDocument('ca.pem'),
+    };
+  }
+
+  async #joinSite(site: ShopName, siteToken: string): Promise<void> {
+    const start = (name: BoxName, token: string, ...flags: string[]) =>
+      this.machine(name).startTendril(
+        ...['--name', name, '--cpu', '8', '--memory', '4Gi', '--token', token.trim(), ...flags],
+        ...(listSuitableBoxes(site, 'mqtt').includes(name)
+          ? ['--label', `${BROKER_LABEL}=yes`]
+          : []),
+      );
+    const { address } = this.machine(site);
+    await start(site, siteToken, '--parent', urlOf(this.#access.address), '--advertise', address);
+    for (const worker of BOXES[site].slice(1)) {
+      const token = await this.tendril('--cluster', site, 'token', 'create', '--role', 'worker');
+      await start(worker, token, '--join', urlOf(address));
+    }
+  }
+
+  #add(name: MachineName, host: NetworkHost): ShopMachine {
+    const machine = new ShopMachine(this.network, {
+      name,
+      host,
+      folder: join(this.#folders.disks, name),
+      logPath: join(this.#folders.logs, `${name}.log`),
+      onCrash: (status) => this.#timeline.reportViolation(`tendril exited on ${name} (${status})`),
+    });
+    this.#machines.set(name, machine);
+    return machine;
+  }
+
+  /** Runs the command line at the root once. Rejects with its output if it fails. */
+  async tryTendril(...words: string[]): Promise<string> {
+    const { address, token } = this.#access;
+    const command = `$ tendril ${words.join(' ')}`.replaceAll(`${this.#folders.disks}/`, '');
+    const env = [`TENDRIL_SERVER=${urlOf(address)}`, `TENDRIL_TOKEN=${token}`, 'HOME=/run'];
+    this.#timeline.note(command);
+    try {
+      return await this.machine(HQ).run('env', ...env, process.execPath, PROGRAM, ...words);
+    } catch (error) {
+      const { stdout = '', stderr = String(error) } = error as Record<string, string>;
+      const failure = `${command} failed: ${stdout}${stderr}`.trim().replaceAll('\n', ' | ');
+      this.#timeline.note(failure);
+      throw new Error(failure);
+    }
+  }
+
+  /** Repeats an idempotent command until it succeeds, as an operator would during an outage. */
+  tendril(...words: string[]): Promise<string> {
+    return this.#timeline.retry('the command succeeds', () => this.tryTendril(...words));
+  }
+
+  /** Reads a list from the root's API, and waits for the root if it is restarting. */
+  list<Item>(path: string): Promise<Item[]> {
+    return this.#timeline.retry('the root answers', () => this.tryList<Item>(path));
+  }
+
+  /** Reads a list once. Polling through the command line would cost too much CPU. */
+  async tryList<Item>(path: string): Promise<Item[]> {
+    const { caPem, localPort, token } = this.#access;
+    const url = `https://127.0.0.1:${localPort}/v1/${path}`;
+    const { status, text } = await rawRequest(url, { caPem, token });
+    if (status !== 200) throw new Error(`GET /v1/${path}: ${status} ${text}`);
+    return JSON.parse(text).items;
+  }
+
+  async close(): Promise<void> {
+    await settleAll([...this.#machines.values()].map((machine) => machine.powerOff()));
+    await this.network.close();
+  }
+}
+
+function urlOf(address: string): string {
+  return `https://${address}:${PORT}`;
+}
+
+/** Like `Promise.all`, but nothing is still running when it rejects, so clean-up can follow. */
+export async function settleAll(promises: readonly Promise<unknown>[]): Promise<void> {
+  for (const result of await Promise.allSettled(promises))
+    if (result.status === 'rejected') throw result.reason;
+}

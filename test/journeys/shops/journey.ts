@@ -1,0 +1,149 @@
+/** Runs the plan of one seed on a new chain of shops, and explains a failure. */
+import { chmod, mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { EventView } from '../../../src/core/model/views.ts';
+import { Network } from '../../rig/network.ts';
+import { ensureBuilt } from '../../rig/tendril-process.ts';
+import { Application, type ShopSettings } from './application.ts';
+import { ShopChain, settleAll } from './chain.ts';
+import { BOXES, SERVICES, SITES } from './layout.ts';
+import { HOST_FOLDERS } from './machine.ts';
+import { Monitor } from './monitor.ts';
+import { describeRound, type JourneyRound, type PlannedFault, planJourney } from './plan.ts';
+import { checkSales, waitForConvergence, waitForSales } from './properties.ts';
+import { Timeline } from './timeline.ts';
+
+/**
+ * Faults last at least this long, so that Tendril has time to react wrongly: a node counts as lost
+ * after 4 s, and an instance stops 5 s after it was withdrawn. No check depends on it to pass.
+ */
+const FAULT_MS_MIN = 6_000;
+
+/** Ends a command that hangs. The timeout of the test would print no timeline. */
+export const JOURNEY_LIMIT_MS = 20 * 60_000;
+
+/** What operations, faults and properties work with. */
+export interface Journey {
+  readonly chain: ShopChain;
+  readonly application: Application;
+  readonly monitor: Monitor;
+  readonly timeline: Timeline;
+  /** The folder with the files that the tills write. */
+  readonly evidence: string;
+  /** A folder for the operator's files, which all machines can read. */
+  readonly scratch: string;
+}
+
+/** `onlyRounds`: the numbers of the rounds to run, counted from 1. By default all run. */
+export async function runJourney(seed: number, onlyRounds?: readonly number[]): Promise<void> {
+  await ensureBuilt();
+  const { rounds, settings } = planJourney(seed);
+  const folder = await mkdtemp(join(tmpdir(), `tendril-shops-${seed}-`));
+  const [disks, logs] = [join(folder, 'disks'), join(folder, 'logs')];
+  await chmod(folder, 0o755);
+  await mkdir(logs);
+  const timeline = new Timeline(join(logs, 'timeline'));
+  const chain = new ShopChain({ network: await Network.open(), timeline }, { disks, logs });
+  let journey: Journey | undefined;
+  const play = async () => {
+    timeline.note(`seed ${seed}: ${JSON.stringify(settings)}`);
+    await chain.open();
+    journey = await createJourney({ chain, timeline }, settings, { disks, logs });
+    await deploy(journey);
+    for (const [index, round] of rounds.entries()) {
+      if (onlyRounds && !onlyRounds.includes(index + 1)) continue;
+      timeline.note(`ROUND ${index + 1}: ${describeRound(round)}`);
+      await runRound(journey, round);
+    }
+    timeline.note('passed');
+  };
+  try {
+    await Promise.race([play(), failAfter(JOURNEY_LIMIT_MS)]);
+  } catch (error) {
+    throw new Error(await explainFailure({ chain, timeline }, { seed, logs, error }));
+  } finally {
+    journey?.monitor.close();
+    await chain.close();
+    await rm(disks, { recursive: true, force: true, maxRetries: 5 });
+  }
+  await rm(folder, { recursive: true });
+}
+
+async function failAfter(limitMs: number): Promise<never> {
+  await delay(limitMs, undefined, { ref: false });
+  throw new Error(`it did not finish within ${limitMs / 60_000} minutes`);
+}
+
+async function createJourney(
+  { chain, timeline }: Pick<Journey, 'chain' | 'timeline'>,
+  settings: ShopSettings,
+  folders: { readonly disks: string; readonly logs: string },
+): Promise<Journey> {
+  const [scratch, evidence] = [join(folders.disks, 'desk'), join(folders.logs, 'tills')];
+  await mkdir(scratch);
+  await mkdir(evidence);
+  await chmod(evidence, 0o777);
+  const application = new Application(chain, { ...settings, folder: scratch, evidence });
+  const monitor = new Monitor(chain, timeline);
+  return { chain, timeline, application, monitor, evidence, scratch };
+}
+
+async function deploy(journey: Journey): Promise<void> {
+  const { application, chain } = journey;
+  for (const box of Object.values(BOXES).flat())
+    await chain.machine(box).run('mkdir', `${HOST_FOLDERS}/db`, `${HOST_FOLDERS}/mqtt`);
+  for (const service of SERVICES) await application.release(service);
+  await checkProperties(journey);
+}
+
+async function runRound(journey: Journey, { actions, faults }: JourneyRound): Promise<void> {
+  const { monitor, timeline } = journey;
+  const strike = async (fault: PlannedFault) => {
+    await delay(fault.delayMs ?? 0);
+    timeline.note(`FAULT ${fault.name} (${fault.target})`);
+    await fault.strike?.(journey);
+  };
+  for (const step of [...actions, ...faults]) await step.prepare?.(journey);
+  await settleAll(faults.filter(({ delayMs }) => delayMs === null).map(strike));
+  for (const action of actions) await action.run?.(journey);
+  await settleAll(faults.filter(({ delayMs }) => delayMs !== null).map(strike));
+  await delay(FAULT_MS_MIN);
+
+  // Faults heal one by one, so a site may have to come back from a power cut without its uplink.
+  for (const [index, fault] of faults.entries()) {
+    const closed = [...actions, ...faults.slice(index)].map(({ closes }) => closes);
+    const open = SITES.filter((site) => !closed.includes(site));
+    await waitForSales(journey, open);
+    timeline.note(`HEAL ${fault.name} (${fault.target})`);
+    await fault.heal?.(journey);
+  }
+  // One action may wait for another: a restart continues only when the cordon is lifted.
+  await settleAll(actions.map(async (action) => action.finish?.(journey)));
+  await checkProperties(journey);
+  monitor.revokePermits();
+  timeline.throwIfViolated();
+}
+
+async function checkProperties(journey: Journey): Promise<void> {
+  await waitForConvergence(journey);
+  await waitForSales(journey, SITES);
+  await checkSales(journey);
+}
+
+async function explainFailure(
+  { chain, timeline }: Pick<Journey, 'chain' | 'timeline'>,
+  { error, logs, seed }: { readonly seed: number; readonly logs: string; readonly error: unknown },
+): Promise<string> {
+  const lines = [...timeline.lines];
+  for (const path of ['', ...SITES.map((site) => `clusters/${site}/api/`)]) {
+    const events = await chain.tryList<EventView>(`${path}events`).catch(() => []);
+    lines.push(`\nThe last events of /v1/${path}events:`);
+    for (const { atMs, message, subject } of events.slice(-25))
+      lines.push(`${timeline.formatTime(atMs)}  ${subject}: ${message}`);
+  }
+  const failure = `Seed ${seed} failed: ${error instanceof Error ? error.message : error}`.trim();
+  const replay = `TENDRIL_JOURNEY_SEEDS=${seed} npx vitest run test/journeys/shops`;
+  return [failure, '', ...lines, '', failure, `Logs: ${logs}`, `Replay: ${replay}`].join('\n');
+}

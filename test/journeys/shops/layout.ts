@@ -1,0 +1,37 @@
+/** The machines and services of the chain of shops. */
+
+export const SITES = ['ulm', 'graz', 'jena'] as const;
+export type ShopName = (typeof SITES)[number];
+
+/** The root. It runs no services. */
+export const HQ = 'hq';
+
+/** The machines of each site. The first one is the site's orchestrator, and has its name. */
+export const BOXES = {
+  ulm: ['ulm'],
+  graz: ['graz'],
+  jena: ['jena', 'jena-2'],
+} as const satisfies Record<ShopName, readonly string[]>;
+export type BoxName = (typeof BOXES)[ShopName][number];
+export type MachineName = BoxName | typeof HQ;
+
+export const SERVICES = ['db', 'mqtt', 'till'] as const;
+export type ShopService = (typeof SERVICES)[number];
+
+/** Where a container keeps its data: in `volumes`, in `mounts`, or in its image's `VOLUME`. */
+export const STORAGE_KINDS = ['volume', 'host folder', 'image volume'] as const;
+export type StorageKind = (typeof STORAGE_KINDS)[number];
+
+export function isStateful(service: ShopService): boolean {
+  return service !== 'till';
+}
+
+/** The broker needs a label that only the last box of a site has. */
+export function listSuitableBoxes(site: ShopName, service: ShopService): readonly BoxName[] {
+  return service === 'mqtt' ? BOXES[site].slice(-1) : BOXES[site];
+}
+
+/** Returns null for the root. */
+export function siteOf(machine: MachineName): ShopName | null {
+  return SITES.find((site) => BOXES[site].some((box) => box === machine)) ?? null;
+}

@@ -1,0 +1,104 @@
+/** Turns a seed into rounds of operator actions and faults. It does no I/O. */
+import { chance, integerBetween, Prng, pick, type Random } from '../../../src/core/base/prng.ts';
+import type { ShopSettings } from './application.ts';
+import { isExcluded } from './exclusions.ts';
+import { FAULTS, type FaultName, type ShopFault } from './faults.ts';
+import { HQ, type ShopName, SITES, STORAGE_KINDS } from './layout.ts';
+import { OPERATIONS, type OperationName, type OperatorAction } from './operations.ts';
+
+const ACTIONS_PER_ROUND_MAX = 3;
+
+export interface PlannedAction extends OperatorAction {
+  readonly name: OperationName;
+}
+
+export interface PlannedFault extends ShopFault {
+  readonly name: FaultName;
+  /** The time from the operator's last command to the strike. Null: it strikes before the first. */
+  readonly delayMs: number | null;
+}
+
+export interface JourneyRound {
+  readonly actions: readonly PlannedAction[];
+  readonly faults: readonly PlannedFault[];
+}
+
+export interface JourneyPlan {
+  readonly settings: ShopSettings;
+  readonly rounds: readonly JourneyRound[];
+}
+
+/**
+ * Each plan contains every operation once, and every fault at least once. It can run only once,
+ * because its actions keep state between their steps.
+ */
+export function planJourney(seed: number): JourneyPlan {
+  const random = new Prng(seed);
+  const [db = 'volume', mqtt = 'volume'] = shuffle(random, STORAGE_KINDS);
+  const settings = { storage: { db, mqtt }, maxParallel: pick(random, [1, 3, 3]) };
+  const operations = shuffle(random, Object.keys(OPERATIONS) as OperationName[]);
+  const faultQueue = shuffle(random, Object.keys(FAULTS) as FaultName[]);
+  const rounds: JourneyRound[] = [];
+  const hasStruck = (name: FaultName) =>
+    rounds.some(({ faults }) => faults.some((fault) => fault.name === name));
+  while (operations.length > 0 || !faultQueue.every(hasStruck)) {
+    const site = pick(random, SITES);
+    const actions = takeActions(random, operations, site);
+    rounds.push({ actions, faults: takeFaults(random, faultQueue, site, actions) });
+  }
+  return { settings, rounds };
+}
+
+export function describeRound({ actions, faults }: JourneyRound): string {
+  const list = (steps: readonly (PlannedAction | PlannedFault)[]) =>
+    steps.map(({ name, target }) => `${name} (${target})`).join(', ');
+  return `${list(actions) || 'no operation'} with ${list(faults) || 'no fault'}`;
+}
+
+/** Removes operations that can overlap from the queue. */
+function takeActions(random: Random, queue: OperationName[], site: ShopName): PlannedAction[] {
+  const count = integerBetween(random, 2, ACTIONS_PER_ROUND_MAX);
+  const actions: PlannedAction[] = [];
+  for (const name of [...queue]) {
+    const action = { name, ...OPERATIONS[name](random, site) };
+    if (actions.length === count || sharesLock(action, actions)) continue;
+    actions.push(action);
+    queue.splice(queue.indexOf(name), 1);
+  }
+  return actions;
+}
+
+/** Takes faults from the front of the queue and moves them to its end, so that all get a turn. */
+function takeFaults(
+  random: Random,
+  queue: FaultName[],
+  site: ShopName,
+  actions: readonly PlannedAction[],
+): PlannedFault[] {
+  const count = integerBetween(random, 1, 3);
+  const faults: PlannedFault[] = [];
+  for (const name of [...queue]) {
+    const fault: ShopFault = FAULTS[name](
+      random,
+      chance(random, 0.75) ? site : pick(random, SITES),
+    );
+    if (faults.length === count || sharesLock(fault, [...actions, ...faults])) continue;
+    if (actions.some((action) => isExcluded(action.name, fault))) continue;
+    // The operator's commands need the root, and a fault that was prepared strikes later.
+    const isEarly = !fault.prepare && fault.target !== HQ && chance(random, 0.4);
+    faults.push({ name, ...fault, delayMs: isEarly ? null : integerBetween(random, 0, 2000) });
+    queue.push(...queue.splice(queue.indexOf(name), 1));
+  }
+  return faults;
+}
+
+type Locking = Pick<OperatorAction, 'locks'>;
+
+function sharesLock({ locks }: Locking, others: readonly Locking[]): boolean {
+  return others.some((other) => other.locks.some((lock) => locks.includes(lock)));
+}
+
+function shuffle<Item>(random: Random, items: readonly Item[]): Item[] {
+  const ranked = items.map((item) => ({ item, rank: random.next() }));
+  return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item);
+}

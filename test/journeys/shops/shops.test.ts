@@ -1,0 +1,19 @@
+/** The shop journey. README.md describes it. */
+import { test, vi } from 'vitest';
+import { series } from '../../rig/series.ts';
+import { JOURNEY_LIMIT_MS, runJourney } from './journey.ts';
+import { MAIN_SEED, parseNumbers } from './seeds.ts';
+
+const seeds =
+  parseNumbers(process.env.TENDRIL_JOURNEY_SEEDS) ??
+  Array.from({ length: series(1, 20) }, (_, index) => (index === 0 ? MAIN_SEED : index));
+const rounds = parseNumbers(process.env.TENDRIL_JOURNEY_ROUNDS);
+
+// A journey mostly waits, so three fit on two cores.
+vi.setConfig({ maxConcurrency: 3 });
+
+test.concurrent.each(seeds)(
+  'the shops keep selling and lose no sale, with seed %i',
+  (seed) => runJourney(seed, rounds),
+  2 * JOURNEY_LIMIT_MS,
+);

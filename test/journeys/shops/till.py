@@ -1,0 +1,70 @@
+"""A till. It books two sales a second, and prints a receipt for each one that Postgres commits.
+
+The receipts go to a file outside Tendril. The till speaks just enough of the Postgres and MQTT
+protocols to need no packages, and opens new connections for each sale.
+"""
+import os, re, socket, struct, sys, time, uuid
+
+SHOP = os.environ['SHOP']
+
+
+def record(kind, line):
+    with open(f"{os.environ['EVIDENCE']}/{SHOP}.{kind}", 'a') as file:
+        file.write(line + '\n')
+
+
+def read_until_ready(stream):
+    """Reads Postgres messages up to ReadyForQuery, and raises an ErrorResponse."""
+    while True:
+        kind, length = struct.unpack('!cI', stream.read(5))
+        body = stream.read(length - 4)
+        if kind == b'E':
+            raise OSError(body)
+        if kind == b'Z':
+            return
+
+
+def book(sale):
+    with socket.create_connection(('db', 5432), 10) as db, db.makefile('rb') as stream:
+        login = b'user\0postgres\0\0'
+        db.sendall(struct.pack('!IHH', len(login) + 8, 3, 0) + login)
+        read_until_ready(stream)
+        query = f"insert into sales values ('{SHOP}', '{sale}')\0".encode()
+        db.sendall(b'Q' + struct.pack('!I', len(query) + 4) + query)
+        read_until_ready(stream)
+        record('receipts', sale)
+        db.sendall(b'X\0\0\0\4')
+
+
+def announce(sale):
+    """Publishes a retained message, and records which shops have one at this broker."""
+    string = lambda text: struct.pack('!H', len(text)) + text.encode()
+    packet = lambda header, body: bytes([header, len(body)]) + body
+    with socket.create_connection(('mqtt', 1883), 10) as broker:
+        connect = packet(0x10, string('MQTT') + b'\4\2\0\0' + string(sale))
+        subscribe = packet(0x82, b'\0\1' + string('sales/+') + b'\0')
+        publish = packet(0x33, string(f'sales/{SHOP}') + b'\0\2' + sale.encode())
+        broker.sendall(connect + subscribe + publish)
+        received, puback = b'', b'\x40\2\0\2'
+        while puback not in received:
+            chunk = broker.recv(4096)
+            if not chunk:
+                raise OSError('the broker closed the connection')
+            received += chunk
+        shops = {SHOP, *re.findall('sales/([a-z]+)', received.decode('latin1'))}
+        record('broker', ' '.join(sorted(shops)))
+        broker.sendall(b'\xe0\0')
+
+
+if 'BROKEN' in os.environ:
+    sys.exit('migration 42 failed')
+os.umask(0)  # Each instance has its own user id, and all append to the same files.
+listener = socket.create_server(('', int(os.environ['PORT'])))  # Makes the instance ready.
+while True:
+    sale = str(uuid.uuid4().int)
+    for step in (book, announce):
+        try:
+            step(sale)
+        except (OSError, struct.error) as error:
+            print(step.__name__, 'failed:', error, flush=True)
+    time.sleep(0.5)
