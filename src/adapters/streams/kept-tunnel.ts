@@ -1,9 +1,11 @@
+import { CodedError } from '../../core/model/errors.ts';
 import type { Tunnel } from './tunnel.ts';
 
 /** A tunnel that is opened when it is first needed, and again after it was closed. */
 export class KeptTunnel {
   readonly #open: () => Promise<Tunnel>;
   #present: Promise<Tunnel> | null = null;
+  #isClosed = false;
 
   constructor(open: () => Promise<Tunnel>) {
     this.#open = open;
@@ -12,6 +14,8 @@ export class KeptTunnel {
   async get(): Promise<Tunnel> {
     const before = this.#present;
     const tunnel = await before?.catch(() => null);
+    // A tunnel that opened during shutdown would stay open, and keep the process from exiting.
+    if (this.#isClosed) throw new CodedError('unavailable', 'the node is shutting down');
     if (tunnel && !tunnel.isClosed) return tunnel;
     // Another caller may have opened it meanwhile.
     if (this.#present === before || this.#present === null) this.#present = this.#open();
@@ -26,7 +30,9 @@ export class KeptTunnel {
     );
   }
 
+  /** Ends its streams, and opens no further tunnel. */
   close(): void {
+    this.#isClosed = true;
     this.#present?.then(
       (tunnel) => tunnel.close(),
       () => undefined,
