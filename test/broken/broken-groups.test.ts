@@ -44,7 +44,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
     find: 'if (link.session !== null && link.via === null) this.#disconnect(child);',
     replace: 'if (link.session === null) this.#disconnect(child);',
     mode: 'on-demand',
-    seed: 176,
+    seed: 259,
     caught: /has not settled/,
   },
   'applies a repeated request again': {
