@@ -118,12 +118,7 @@ function changeInstance(
       break;
     case 'unplace':
       if (instance.leaving !== null || instance.child === null) return;
-      leaveVolumes(state, instance, true);
-      removeFromDesiredState(state, instance, changes);
-      state.assign(instance, null);
-      forgetFinishedMove(state, instance);
-      state.setMove(instance, null); // it has no place that it could leave
-      if (instance.migration?.role === 'source') instance.migration = undefined;
+      unplaceInstance(state, instance, changes);
       break;
     case 'stop':
       if (instance.leaving !== null && !isHurried(instance, decision)) return;
@@ -171,6 +166,20 @@ function changeInstance(
   changes.changedServices.add(instance.service);
   changes.changedInstances.add(instance.id);
   if (instance.replaces !== null) changes.changedInstances.add(instance.replaces);
+}
+
+/** Its child has refused it. */
+function unplaceInstance(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  changes: Changes,
+): void {
+  leaveVolumes(state, instance, true);
+  removeFromDesiredState(state, instance, changes);
+  state.assign(instance, null);
+  forgetFinishedMove(state, instance);
+  state.setMove(instance, null); // it has no place that it could leave
+  if (instance.migration?.role === 'source') instance.migration = undefined;
 }
 
 function stopInstance(
