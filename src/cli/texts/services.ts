@@ -3,7 +3,6 @@
 import { idPrefixOf } from '../../core/base/namespaces.ts';
 import type { ChildKind } from '../../core/model/membership.ts';
 import type { InstanceView, ServiceView, VersionView } from '../../core/model/views.ts';
-import { describeStateKind, hasState } from '../../core/model/volume.ts';
 
 /** Instances that are gone count: their last events say why they have ended. */
 export function isOfService(subject: string, service: string): boolean {
@@ -24,7 +23,8 @@ export function whyBound(
 ): string | null {
   // An instance for each node or site is stopped, not moved.
   if (typeof spec.replicas !== 'number') return null;
-  if (isBound || hasState(spec)) return `${child} has its ${describeStateKind(spec)}`;
+  if (spec.volumes.length > 0) return `${child} has its volumes`;
+  if (isBound) return `${child} has its data`;
   return spec.placement[kind] === child ? `its service has placement.${kind}: ${child}` : null;
 }
 
