@@ -76,12 +76,13 @@ test('events name the token and the program, but no arguments', async () => {
 
 test('a viewer can use only top', async () => {
   const token = await site.token('root', 'viewer');
+  await writeFile(join(site.directory, 'note.txt'), 'note');
   const runs = await Promise.all(
     [
       ['exec', 'web', '--', 'true'],
       ['--cluster', 'garching', 'exec', 'web', '--', 'true'],
       ['cp', 'web:/etc/passwd', 'stolen'],
-      ['cp', 'config.yaml', 'web:'],
+      ['cp', 'note.txt', 'web:'],
       ['port-forward', 'echo', ':echo'],
       ['top', 'nodes'],
     ].map((words) => cli('--token', token, ...words)),
