@@ -97,9 +97,9 @@ function makeBroker(): EmbeddedBroker {
   return new EmbeddedBroker({ warn: () => undefined, keepsName: () => true });
 }
 
-/** How far the child's clock is ahead. */
+/** Time that has passed for the child, in addition to the real time. */
 let aheadMs = 0;
-const clock: Clock = { ...systemClock, nowMs: () => systemClock.nowMs() + aheadMs };
+const clock: Clock = { ...systemClock, elapsedMs: () => systemClock.elapsedMs() + aheadMs };
 
 function dial(addresses: Addresses, keepaliveS?: number) {
   const heard = new EventRecorder<string>();
