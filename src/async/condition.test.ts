@@ -25,3 +25,19 @@ test('a task waits until the state is as it needs, and no longer than its timeou
   await waits[2];
   expect(clock.nextAtMs()).toBeNull();
 });
+
+test('an error in the predicate rejects that wait, and does not reach the notifier', async () => {
+  const clock = new VirtualClock();
+  const condition = new Condition();
+  let isDeleted = false;
+  const failing = condition.waitUntil(clock, 1_000, () => {
+    if (isDeleted) throw new Error('deleted');
+    return false;
+  });
+  const other = condition.wait(clock, 1_000);
+  isDeleted = true;
+  condition.notifyAll();
+  await expect(failing).rejects.toThrow('deleted');
+  await other;
+  expect(clock.nextAtMs()).toBeNull();
+});

@@ -9,7 +9,10 @@ export class Condition {
     return this.#wait(clock, timeoutMs, () => true);
   }
 
-  /** Resolves once `isMet` returns true, or after `timeoutMs`. */
+  /**
+   * Resolves once `isMet` returns true, or after `timeoutMs`. If `isMet` throws later, the wait
+   * rejects: the error belongs to the waiting task, not to the code that changed the state.
+   */
   waitUntil(clock: Clock, timeoutMs: number, isMet: () => boolean): Promise<void> {
     return isMet() ? Promise.resolve() : this.#wait(clock, timeoutMs, isMet);
   }
@@ -20,14 +23,19 @@ export class Condition {
   }
 
   #wait(clock: Clock, timeoutMs: number, isMet: () => boolean): Promise<void> {
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       const end = (): void => {
         this.#waiting.delete(check);
         cancelTimer();
         resolve();
       };
       const check = (): void => {
-        if (isMet()) end();
+        try {
+          if (isMet()) end();
+        } catch (error) {
+          reject(error);
+          end();
+        }
       };
       const cancelTimer = clock.startTimer(timeoutMs, end);
       this.#waiting.add(check);
