@@ -167,6 +167,7 @@ export class AgentDriver {
     await this.#objects.restore((saved?.assignments ?? []).filter(({ id }) => running.has(id)));
     const stopped = assigned.filter((id) => !running.has(id));
     await this.#devices.restore(stopped);
+    await this.volumes.refresh(); // E8 needs them before the first start
     const restored = { saved, found, diskStops: await this.#disk.start(assigned) };
     this.#handle({ type: 'restored', ...restored, ...this.#starts.restore(stopped, running) });
     this.#runtimes.detectMissing();
@@ -174,7 +175,6 @@ export class AgentDriver {
     await this.tasks.start();
     await this.#devices.release((id) => !this.core.runtimeOf(id) && !this.tasks.isRunning(id));
     await this.#contents.restore();
-    await this.volumes.refresh(); // a hello without them would report them as missing
     this.#parentLink.open();
   }
 

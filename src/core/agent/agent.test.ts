@@ -47,6 +47,21 @@ describe('an agent', () => {
     expect(node.effectsOf('startInstance')).toMatchObject([{}, { assignment: { id: 'web-2' } }]);
   });
 
+  it.each([
+    { volumes: [{ name: 'data', path: 'data' }] },
+    { runtime: 'container', image: 'postgres' },
+  ])('after a restore, starts %j only once an unknown instance is gone (E8)', (spec) => {
+    const assignments = [assignment('web-1', spec)];
+    const saved = { epoch: 'e', version: 1, assignments, refused: [], leaving: [] };
+    const { runtime } = assignment('web-5', spec).spec;
+    const newer = { id: 'web-5', runtime, running: true, exitCode: null, endpoints: [] };
+    const node = new TestNode(saved, [newer], new Set(), { runtimes: [runtime] });
+    expect(node.effectsOf('removeInstance')).toMatchObject([{ id: 'web-5' }]);
+    expect(node.effectsOf('startInstance')).toEqual([]);
+    node.step({ type: 'instanceRemoved', id: 'web-5' });
+    expect(node.effectsOf('startInstance')).toMatchObject([{ assignment: { id: 'web-1' } }]);
+  });
+
   it('waits for a stopping instance of another service that writes to its folder (E8)', () => {
     const node = new TestNode(null, [], new Set(), { runtimes: ['container'] });
     const writer = (id: string, service: string, source: string) => ({

@@ -45,6 +45,8 @@ export class InstanceLifecycle {
   readonly #emit: EmitEffect;
   readonly #health: HealthChecks;
   readonly #crashedStarts = new CrashedStarts();
+  /** The ids of the strays that are being removed. */
+  readonly #strays = new Set<string>();
   diskVerdict: DiskVerdict = { warnings: new Map(), stops: new Map() };
 
   constructor(components: LifecycleComponents) {
@@ -109,6 +111,8 @@ export class InstanceLifecycle {
   /** E8. */
   #areVolumesInUse({ assignment: { id, service, spec } }: InstanceOnNode): boolean {
     if (!hasState(spec) && spec.runtime !== 'container') return false;
+    // The spec of a stray is unknown, so it may use any volume or folder of this node.
+    if (this.#strays.size > 0) return true;
     const owner = volumeOwner(id, service);
     const hasImageVolumes = this.#components.hasVolume(`${owner}/${IMAGE_VOLUMES}`);
     if (!hasState(spec) && !hasImageVolumes) return false;
@@ -250,6 +254,7 @@ export class InstanceLifecycle {
   }
 
   removed(id: string, nowMs: number): void {
+    this.#strays.delete(id);
     const instance = this.#effectEnded(id);
     if (!instance) return;
     if (instance.isWanted && instance.refusal !== null) {
@@ -264,6 +269,7 @@ export class InstanceLifecycle {
 
   /** Removes an instance that a runtime has and that has no assignment (E3). */
   removeStray({ id, runtime }: RecoveredInstance): void {
+    this.#strays.add(id);
     this.#emit({ type: 'removeInstance', id, runtime, graceMs: STRAY_GRACE_MS });
   }
 
