@@ -46,7 +46,7 @@ export interface InstanceRunnerComponents {
   readonly networks: Pick<InstanceNetworks, 'exited' | 'open' | 'remove'>;
   readonly artifacts: Pick<ArtifactLoader, 'place'>;
   readonly objects: Pick<ObjectSockets, 'prepare' | 'remove'>;
-  readonly volumes: Pick<VolumeFolders, 'place' | 'markUsed'>;
+  readonly volumes: Pick<VolumeFolders, 'check' | 'place' | 'markUsed'>;
   readonly devices: Pick<NodeDevices, 'claim' | 'release'>;
   readonly isParentConnected: () => boolean;
 }
@@ -109,7 +109,7 @@ export class InstanceRunner {
     }
   }
 
-  /** Also completes the assignment, to find a missing label or an unreadable secret early. */
+  /** Also finds a missing label, secret or volume while the old instance still runs. */
   async stage(
     { assignment }: Effect<'stageInstance'>,
     onProgress: (input: AgentInput) => void,
@@ -118,6 +118,7 @@ export class InstanceRunner {
     const { id, spec } = assignment;
     try {
       const completed = complete(assignment);
+      if (spec.volumes.length > 0) await this.#components.volumes.check(assignment);
       const placed = await artifacts.place(assignment);
       await runtimes.get(spec.runtime).stage?.({
         ...completed,

@@ -37,6 +37,10 @@ export class NodeVolumes {
     this.#isListing = false;
   }
 
+  check(assignment: Assignment): Promise<void> {
+    return this.#components.folders.check(assignment);
+  }
+
   place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
     return this.#components.folders.place(assignment);
   }

@@ -10,6 +10,8 @@ export interface PlacedVolume {
 }
 
 export interface VolumeFolders {
+  /** Rejects as `place` would, and creates nothing. */
+  check(assignment: Assignment): Promise<void>;
   /**
    * The volumes of an instance. A new one is empty, and any of its users can write to it. Rejects
    * with `volume_missing`, and creates nothing, if a volume that has been used is not there.

@@ -34,13 +34,31 @@ test('a site starts no database without its volume, until it is back or given up
         },
         30_000,
       );
-    await deployment.apply('root', 'db', {
+    const spec = {
       replicas: 'per-cluster',
       command: ['sh', '-c', 'printf x >> data/starts; exec sleep 1000000'],
       volumes: [{ name: 'data', path: 'data' }],
-    });
+    };
+    await deployment.apply('root', 'db', spec);
     await started(1);
     const first = await rootShows(undefined);
+
+    // The disk goes missing under the running database, and an update does not stop the database.
+    const aside = join(deployment.directory, 'aside');
+    const running = await deployment.api('ulm').instances();
+    renameSync(volumes(), aside);
+    await deployment.apply('root', 'db', { ...spec, env: { VERSION: '2' } });
+    await waits('ulm');
+    expect(await deployment.api('ulm').instances()).toContainEqual(
+      expect.objectContaining({ id: running[0]?.id, state: 'RUNNING' }),
+    );
+    await deployment.apply('root', 'db', spec);
+    await deployment.until(
+      'the update has ended',
+      async () => (await deployment.api('ulm').instances()).length === 1,
+      30_000,
+    );
+    renameSync(aside, volumes());
 
     // The site reboots offline, without its second disk.
     const disk = join(deployment.directory, 'disk');

@@ -2,6 +2,7 @@
 import type { VolumeFolders } from '../../ports/volume-folders.ts';
 
 export const noVolumeFolders: VolumeFolders = {
+  check: async () => undefined,
   place: async () => [],
   markUsed: async () => undefined,
   list: async () => [],

@@ -37,11 +37,16 @@ export class FileVolumeFolders implements VolumeFolders {
     this.#used = new UsedVolumes(openStore(join(dataDirectory, 'documents')));
   }
 
+  async check(assignment: Assignment): Promise<void> {
+    const owner = volumeOwner(assignment.id, assignment.service);
+    for (const { name } of assignment.spec.volumes)
+      await this.#run(`${owner}/${name}`, (volume) => this.#isNew(volume, assignment));
+  }
+
   async place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
     const owner = volumeOwner(assignment.id, assignment.service);
     // All are checked first, so that nothing is created where a disk has yet to be mounted.
-    for (const { name } of assignment.spec.volumes)
-      await this.#run(`${owner}/${name}`, (volume) => this.#isNew(volume, assignment));
+    await this.check(assignment);
     const placed: PlacedVolume[] = [];
     for (const { name, path } of assignment.spec.volumes) {
       await this.#run(`${owner}/${name}`, async (volume) => {

@@ -41,8 +41,19 @@ export class VolumeDisk implements VolumeFolders {
     return [...this.#onDisk.keys()].some((source) => source.startsWith(`${service}.`));
   }
 
+  async check(assignment: Assignment): Promise<void> {
+    this.#findNew(assignment);
+  }
+
   async place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
-    return volumesOf(assignment).map(({ name, path, source }) => {
+    for (const { source } of this.#findNew(assignment))
+      this.#folders.set(source, { id: this.#newId(), sales: [] });
+    return volumesOf(assignment).map(({ path, source }) => ({ path, source }));
+  }
+
+  /** The volumes that have to be created. Throws `volume_missing`. */
+  #findNew(assignment: Assignment): readonly PlacedVolume[] {
+    return volumesOf(assignment).filter(({ name, source }) => {
       const id = this.#folders.get(source)?.id ?? null;
       const verdict = checkVolume(
         { id, folder: id === null ? 'absent' : 'present' },
@@ -51,8 +62,7 @@ export class VolumeDisk implements VolumeFolders {
       );
       if (verdict.action === 'wait')
         throw new CodedError('volume_missing', `${source} ${verdict.problem}`);
-      if (verdict.action === 'create') this.#folders.set(source, { id: this.#newId(), sales: [] });
-      return { path, source };
+      return verdict.action === 'create';
     });
   }
 
