@@ -109,7 +109,7 @@ function formatPage(reports: readonly BenchReport[]): string {
       ...(report.plots ?? []).flatMap(({ file, title }) => [`![${title}](${file})`, '']),
     ].join('\n'),
   );
-  return `# Results\n\nWritten by \`npm run bench -- NAME --record\`: do not edit. [Benchmarks](../../docs/benchmarks.md) describes how the figures are measured.\n\n${sections.join('\n')}`;
+  return `# Results\n\nWritten by \`npm run bench -- NAME --record\`: do not edit. [Benchmarks](../../docs/explanations/benchmarks.md) describes how the figures are measured.\n\n${sections.join('\n')}`;
 }
 
 function formatMet({ met }: Figure): string {

@@ -1,4 +1,4 @@
-# Alerts about nodes. To be told, add `webhook: https://...`, see docs/alerts.md.
+# Alerts about nodes. To be told, add `webhook: https://...`, see docs/how-to/alerts.md.
 apiVersion: tendril/v1
 kind: Alert
 metadata: { name: away }

@@ -1,4 +1,4 @@
-# Two clusters of free nodes, in two regions of a city. See docs/micro-clouds.md.
+# Two clusters of free nodes, in two regions of a city. See docs/how-to/micro-clouds.md.
 apiVersion: tendril/v1
 kind: Topology
 metadata:

@@ -1,6 +1,6 @@
 // A scheduler of your own: tendril up --policy-module examples/policy-module.mjs
 // It prefers nodes with solar power, and keeps services off nodes that run on a battery.
-// docs/scheduling.md describes the arguments.
+// docs/how-to/scheduling.md describes the arguments.
 
 const POWER_SCORES = { solar: 2, grid: 1, battery: 0 };
 

@@ -1,4 +1,4 @@
-# A cluster of milan.yaml gets more free nodes while it is busy. See docs/micro-clouds.md.
+# A cluster of milan.yaml gets more free nodes while it is busy. See docs/how-to/micro-clouds.md.
 apiVersion: tendril/v1
 kind: ScalingPolicy
 metadata:

@@ -1,8 +1,8 @@
 /**
- * Generates pages from the code, so that they are always true: docs/cli.md from the help texts,
- * docs/errors.md from the error table, docs/limits.md from the limits and their comments, and
- * docs/protocols.md from the protocols. test/docs.test.ts compares the pages with the code;
- * `npx vitest run test/docs.test.ts -u` updates them.
+ * Generates pages from the code, so that they are always true: docs/reference/cli.md from the help
+ * texts, docs/reference/errors.md from the error table, docs/reference/limits.md from the limits
+ * and their comments, and docs/explanations/protocols.md from the protocols. test/docs.test.ts
+ * compares the pages with the code; `npx vitest run test/docs.test.ts -u` updates them.
  */
 import { PassThrough, Readable } from 'node:stream';
 import type { Command } from 'commander';
@@ -35,7 +35,7 @@ export async function cliPage(): Promise<string> {
   });
   return `# Command line
 
-These are the help texts of all commands. \`tendril COMMAND --help\` prints the same. See also: [files and fields](services.md), [how commands find an orchestrator](operations.md#contexts), [commands and several replicas](replicas.md#clients), [errors](errors.md).
+These are the help texts of all commands. \`tendril COMMAND --help\` prints the same. See also: [files and fields](services.md), [how commands find an orchestrator](../how-to/operations.md#contexts), [commands and several replicas](../how-to/replicas.md#clients), [errors](errors.md).
 
 ${sections.join('\n')}`;
 }
@@ -157,11 +157,11 @@ So we describe such a protocol as data: who sends what to whom, in which order, 
 - **Safety**: no participant gets a message that it does not expect, and no message is left over.
 - **Progress**: the session can reach its end from every state. No participant waits for ever.
 
-If one of them does not hold, the test prints the shortest sequence of events that shows the fault. For real processes, there is a monitor: it compares their messages with the protocol, and names the first one that does not fit. The code is in \`src/core/protocol/\`, and [ADR 0027](adr/0027-session-types.md) has the reasons.
+If one of them does not hold, the test prints the shortest sequence of events that shows the fault. For real processes, there is a monitor: it compares their messages with the protocol, and names the first one that does not fit. The code is in \`src/core/protocol/\`, and [ADR 0027](../adr/0027-session-types.md) has the reasons.
 
 ## How Tendril forms a cluster
 
-This is what Tendril's processes send each other when a cluster is formed from [free nodes](micro-clouds.md), changed or dissolved. In simulation, a monitor compares every message of every formation with it, while nodes, links and orchestrators fail.
+This is what Tendril's processes send each other when a cluster is formed from [free nodes](../how-to/micro-clouds.md), changed or dissolved. In simulation, a monitor compares every message of every formation with it, while nodes, links and orchestrators fail.
 
 - \`home\` is the orchestrator that has the nodes.
 - \`cluster\` is the orchestrator of the new cluster. One of the nodes, the founder, starts it. So the first messages of \`cluster\` are those of the founder.

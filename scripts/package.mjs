@@ -1,5 +1,5 @@
 /**
- * Builds the packages of tendril for the platform of this machine (docs/installing.md).
+ * Builds the packages of tendril for the platform of this machine (docs/how-to/installing.md).
  *
  *   node scripts/package.mjs [--out FOLDER] [npm] [deb] [image]     without a kind: all three
  */

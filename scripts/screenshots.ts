@@ -88,6 +88,6 @@ function indexOf(names: readonly string[]): string {
     return `## ${name}\n\n${pictures.join('\n')}\n`;
   });
   const head =
-    '# Each view of the [dashboard](../dashboard.md)\n\n`npm run screenshots` writes this folder.\n';
+    '# Each view of the [dashboard](../how-to/dashboard.md)\n\n`npm run screenshots` writes this folder.\n';
   return [head, ...sections].join('\n');
 }

@@ -13,7 +13,7 @@ const limitsSource = readdirSync(BASE)
   .map((name) => readFileSync(new URL(name, BASE), 'utf8'))
   .join('');
 
-test('docs/cli.md has every command, each with an example', async () => {
+test('docs/reference/cli.md has every command, each with an example', async () => {
   const page = await cliPage();
   const sections = page.split(/^## /m).slice(1);
   expect(sections.length).toBeGreaterThan(30);
@@ -22,23 +22,23 @@ test('docs/cli.md has every command, each with an example', async () => {
     (text) => !/^(Examples?|Commands|First steps):$/m.test(text),
   );
   expect(withoutExample).toEqual([]);
-  await expect(page).toMatchFileSnapshot('../docs/cli.md');
+  await expect(page).toMatchFileSnapshot('../docs/reference/cli.md');
 });
 
-test('docs/errors.md has every code', async () => {
+test('docs/reference/errors.md has every code', async () => {
   const page = errorsPage();
   for (const code of Object.keys(ERRORS)) expect(page).toContain(`| \`${code}\` |`);
-  await expect(page).toMatchFileSnapshot('../docs/errors.md');
+  await expect(page).toMatchFileSnapshot('../docs/reference/errors.md');
 });
 
-test('docs/limits.md has every limit', async () => {
+test('docs/reference/limits.md has every limit', async () => {
   const page = limitsPage(limitsSource);
   for (const name of Object.keys(limits)) expect(page).toContain(`| \`${name}\` |`);
-  await expect(page).toMatchFileSnapshot('../docs/limits.md');
+  await expect(page).toMatchFileSnapshot('../docs/reference/limits.md');
 });
 
-test('docs/protocols.md draws the protocols', async () => {
-  await expect(protocolsPage()).toMatchFileSnapshot('../docs/protocols.md');
+test('docs/explanations/protocols.md draws the protocols', async () => {
+  await expect(protocolsPage()).toMatchFileSnapshot('../docs/explanations/protocols.md');
 });
 
 test('a diagram shows repeats and timeouts', () => {

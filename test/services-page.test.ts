@@ -1,6 +1,6 @@
 /**
- * docs/services.md names every field of a service, and no other, with the default that the schema
- * has.
+ * docs/reference/services.md names every field of a service, and no other, with the default that
+ * the schema has.
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
@@ -10,7 +10,7 @@ import { CHECK_KINDS } from '../src/core/model/health.ts';
 import { ABILITIES, type Ability, isAble } from '../src/core/model/runtime-abilities.ts';
 import { type RuntimeName, serviceSchema } from '../src/core/model/service.ts';
 
-const page = readFileSync(new URL('../docs/services.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../docs/reference/services.md', import.meta.url), 'utf8');
 
 interface Row {
   readonly runtimes: readonly string[];
@@ -144,8 +144,8 @@ test('a field that the page calls optional may be left out, a required one may n
   }
 });
 
-test('docs/runtimes.md says what each runtime can do', () => {
-  const text = readFileSync(new URL('../docs/runtimes.md', import.meta.url), 'utf8');
+test('docs/reference/runtimes.md says what each runtime can do', () => {
+  const text = readFileSync(new URL('../docs/reference/runtimes.md', import.meta.url), 'utf8');
   const [header = [], , ...lines] = (/^\| an instance can .*?\n\n/ms.exec(text)?.[0] ?? '')
     .trim()
     .split('\n')

@@ -1,5 +1,5 @@
 ;; The source of hello.wasm, which `wat2wasm hello.wat` builds. Any program for WASI preview 1 can
-;; take its place: docs/runtimes.md names the commands for Go and Rust.
+;; take its place: docs/reference/runtimes.md names the commands for Go and Rust.
 (module
   (import "wasi_snapshot_preview1" "fd_write"
     (func $fd_write (param i32 i32 i32 i32) (result i32)))

@@ -1,4 +1,4 @@
-# A web server in a virtual machine with Debian's kernel (docs/virtual-machines.md).
+# A web server in a virtual machine with Debian's kernel (docs/how-to/virtual-machines.md).
 #
 #   sh examples/vm/build.sh
 #   tendril artifact put linux guest-kernel/vmlinuz

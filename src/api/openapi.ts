@@ -29,8 +29,8 @@ const openApiOptions = {
       title: 'Tendril',
       version: 'v1',
       description:
-        'The API of an orchestrator: a root or a cluster. All errors have the same format, and docs/errors.md lists their codes. ' +
-        '`x-permission` is the permission that a route needs; with `any`, it depends on the request (docs/permissions.md). ' +
+        'The API of an orchestrator: a root or a cluster. All errors have the same format, and docs/reference/errors.md lists their codes. ' +
+        '`x-permission` is the permission that a route needs; with `any`, it depends on the request (docs/reference/permissions.md). ' +
         'Writes accept an Idempotency-Key: a request that is repeated with the same key is applied once.',
     },
     components: {

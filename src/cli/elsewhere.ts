@@ -9,7 +9,8 @@ const INSTANCES = 'tendril get instances';
 const NODES = 'tendril get nodes';
 const CONTEXTS = 'tendril context list';
 const GO_BACK = 'tendril rollback SERVICE; the versions: tendril history SERVICE';
-const TASKS = 'tendril run -- COMMAND, or tendril apply -f FILE with kind: Task (docs/tasks.md)';
+const TASKS =
+  'tendril run -- COMMAND, or tendril apply -f FILE with kind: Task (docs/how-to/tasks.md)';
 const JOIN =
   'tendril up --join https://HOST:7443 --token-file FILE; create the token with tendril token create';
 
@@ -32,7 +33,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   inspect: 'tendril describe KIND NAME, or tendril get KIND NAME -o json',
   show: 'tendril describe KIND NAME',
   log: 'tendril logs NAME',
-  explain: 'docs/services.md explains all fields of a service',
+  explain: 'docs/reference/services.md explains all fields of a service',
   port: 'tendril get instances shows the address of each instance',
   // declare
   start: `${APPLY}; for a node: tendril up`,
@@ -41,7 +42,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   job: TASKS,
   jobs: TASKS,
   cron: TASKS,
-  compose: 'tendril apply -f compose.yaml (docs/compose.md)',
+  compose: 'tendril apply -f compose.yaml (docs/how-to/compose.md)',
   wait: APPLY,
   rollout: `${APPLY}; then tendril history, rollback or restart SERVICE`,
   update: APPLY,
@@ -50,7 +51,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   label: 'for a service, change its file; for a node: tendril node label NAME KEY=VALUE',
   plan: PREVIEW,
   validate: PREVIEW,
-  secret: 'tendril apply -f FILE, with kind: Secret (docs/secrets.md)',
+  secret: 'tendril apply -f FILE, with kind: Secret (docs/how-to/secrets.md)',
   // change
   stop: STOP,
   kill: STOP,
@@ -73,7 +74,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   config: CONTEXTS,
   contexts: CONTEXTS,
   login: CONTEXTS,
-  backup: 'docs/operations.md explains how to back up a data directory',
+  backup: 'docs/how-to/operations.md explains how to back up a data directory',
 };
 
 /** Below a command, such as `node`. */

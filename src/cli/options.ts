@@ -43,7 +43,7 @@ export function addOutputOption(
   );
 }
 
-/** Command lines at the end of `--help` and in docs/cli.md. */
+/** Command lines at the end of `--help` and in docs/reference/cli.md. */
 export function addExamples(command: Command, ...lines: readonly string[]): Command {
   const title = lines.length > 1 ? 'Examples' : 'Example';
   return command.addHelpText(

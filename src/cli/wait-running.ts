@@ -289,7 +289,7 @@ function timedOut(
   );
   if (failed === undefined) return new CodedError('timed_out', what, details);
   const hint = instancesOf(failed, instances).some(({ exitCode }) => exitCode === 0)
-    ? 'A service has to keep running. For a program that ends, use kind: Task (docs/tasks.md).'
+    ? 'A service has to keep running. For a program that ends, use kind: Task (docs/how-to/tasks.md).'
     : `See its output: ${program} logs ${failed}`;
   return new HintedError('timed_out', what, details, hint);
 }

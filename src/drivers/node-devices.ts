@@ -155,7 +155,7 @@ export class NodeDevices {
     const free = machine.list().filter((device) => !this.#userOf(device));
     this.#present = withinLimits([...claimed, ...free]);
     const ignored = claimed.length + free.length - this.#present.length;
-    if (ignored > 0) logger.warn({ ignored }, 'has too many devices; see docs/limits.md');
+    if (ignored > 0) logger.warn({ ignored }, 'has too many devices; see docs/reference/limits.md');
     this.#report();
     for (const { device, user } of gone) {
       logger.warn({ device: device.path, user }, 'a device in use has disappeared');

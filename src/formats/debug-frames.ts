@@ -1,6 +1,7 @@
 /**
- * The frames of a debug session: one byte for the channel, then the payload (docs/debugging.md). A
- * WebSocket carries one frame in each message. In a stream, its length precedes it in four bytes.
+ * The frames of a debug session: one byte for the channel, then the payload
+ * (docs/how-to/debugging.md). A WebSocket carries one frame in each message. In a stream, its
+ * length precedes it in four bytes.
  */
 import type { Writable } from 'node:stream';
 import { limits } from '../core/base/limits.ts';

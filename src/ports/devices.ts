@@ -1,4 +1,4 @@
-/** The devices of the machine, and who may open their files (docs/devices.md). */
+/** The devices of the machine, and who may open their files (docs/how-to/devices.md). */
 
 export interface Device {
   readonly kind: string;

@@ -1,6 +1,6 @@
 /**
- * A runtime starts and stops instances on a node. docs/runtimes.md lists the adapters. The
- * conformance suite is test/conformance/runtime.ts.
+ * A runtime starts and stops instances on a node. docs/reference/runtimes.md lists the adapters.
+ * The conformance suite is test/conformance/runtime.ts.
  *
  * Every adapter guarantees, except for what src/core/model/runtime-abilities.ts says it cannot do:
  *  R1. `start` is idempotent: if an instance with this id runs already, no second one is started.

@@ -1,4 +1,4 @@
-/** The folders in which a node keeps volumes (docs/volumes.md). */
+/** The folders in which a node keeps volumes (docs/how-to/volumes.md). */
 import type { Assignment } from '../core/model/messages.ts';
 import type { VolumeReport } from '../core/model/volume-ids.ts';
 

@@ -51,7 +51,7 @@ export async function recover(
     if (profile.log)
       throw new CodedError(
         'conflict',
-        `the log of ${profile.name} is in etcd: it is etcd that is recovered (docs/etcd.md)`,
+        `the log of ${profile.name} is in etcd: it is etcd that is recovered (docs/how-to/etcd.md)`,
       );
     if ((await readCaKey(store, await readReplicaKey(store))) === null)
       throw new CodedError(

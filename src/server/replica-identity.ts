@@ -213,7 +213,9 @@ export class ReplicaIdentity {
     await writeSecrets(this.#store, this.#keyPem, caKeyPem);
   }
 
-  /** For a replica that is no voter any more. Copies may exist: see docs/security.md. */
+  /**
+   * For a replica that is no voter any more. Copies may exist: see docs/explanations/security.md.
+   */
   async dropSecrets(): Promise<void> {
     this.#authority = null;
     this.#caKeyPem = null;

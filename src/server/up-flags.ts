@@ -70,9 +70,11 @@ export function addFlags(command: Command): void {
   addJoinFlags(command.optionsGroup('Start or join:'));
   addPortFlags(command.optionsGroup('Addresses of an orchestrator:'));
   addMachineFlags(command.optionsGroup('Running services:'));
-  addReplicaFlags(command.optionsGroup('Several replicas of an orchestrator (docs/replicas.md):'));
+  addReplicaFlags(
+    command.optionsGroup('Several replicas of an orchestrator (docs/how-to/replicas.md):'),
+  );
   addUserFlags(command.optionsGroup('Leading users to services:'));
-  addOidcFlags(command.optionsGroup('Signing in with OpenID Connect (docs/login.md):'));
+  addOidcFlags(command.optionsGroup('Signing in with OpenID Connect (docs/how-to/login.md):'));
   addLogFlags(command.optionsGroup('The log in etcd:'));
   addOutputFlags(command.optionsGroup('Options:'));
 }
@@ -120,13 +122,13 @@ function addUserFlags(command: Command): void {
   command
     .option(
       '--dns <ADDRESS:PORT>',
-      'tell users by DNS where services are; the port is open to strangers (see docs/dns.md)',
+      'tell users by DNS where services are; the port is open to strangers (see docs/how-to/dns.md)',
     )
     .option('--dns-zone <DOMAIN>', 'with --dns: the domain of the services: SERVICE.DOMAIN')
     .option('--no-dns', 'answer no DNS questions any more')
     .option(
       '--user-positions <FILE>',
-      'where users are, by their address: an .mmdb file with cities, or CSV (see docs/dns.md)',
+      'where users are, by their address: an .mmdb file with cities, or CSV (see docs/how-to/dns.md)',
     );
 }
 
@@ -134,7 +136,7 @@ function addLogFlags(command: Command): void {
   command
     .option(
       '--log <URL>',
-      'keep the log in etcd: etcd://HOST:PORT[,HOST:PORT]/NAME, or etcds:// (see docs/etcd.md)',
+      'keep the log in etcd: etcd://HOST:PORT[,HOST:PORT]/NAME, or etcds:// (see docs/how-to/etcd.md)',
     )
     .option(
       '--log-ca <FILE>',
@@ -152,7 +154,10 @@ function addMachineFlags(command: Command): void {
       '--policy <POLICY>',
       `default placement policy: ${PLACEMENT_POLICIES.join(', ')} (default: spread)`,
     )
-    .option('--policy-module <FILE>', 'your own scheduler, in JavaScript (see docs/scheduling.md)')
+    .option(
+      '--policy-module <FILE>',
+      'your own scheduler, in JavaScript (see docs/how-to/scheduling.md)',
+    )
     .option('--no-policy-module', 'use no policy module any more')
     .option('--label <KEY=VALUE...>', 'labels of the node, for placement')
     .option('--position <LAT,LON>', 'position of the machine, in degrees')
@@ -175,11 +180,11 @@ function addMachineFlags(command: Command): void {
     .option('--memory <SIZE>', 'memory for services, for example 4Gi (default: all)')
     .option(
       '--device <NAME=PATH...>',
-      'devices for services, besides the detected ones (see docs/devices.md)',
+      'devices for services, besides the detected ones (see docs/how-to/devices.md)',
     )
     .option(
       '--isolation <MODE>',
-      'required, or optional: services may run as the user of tendril (default: required; see docs/security.md)',
+      'required, or optional: services may run as the user of tendril (default: required; see docs/explanations/security.md)',
     );
 }
 

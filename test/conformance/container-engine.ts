@@ -1,6 +1,6 @@
 /**
- * What docs/containers.md promises of images and of the access to the node, for any engine. It has
- * to be a private engine.
+ * What docs/how-to/containers.md promises of images and of the access to the node, for any engine.
+ * It has to be a private engine.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtemp, readFile, readlink, rm, stat, truncate, writeFile } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-/** What docs/volumes.md promises of volumes and the images of containers, for any engine. */
+/** What docs/how-to/volumes.md promises of volumes and the images of containers, for any engine. */
 import { execFileSync } from 'node:child_process';
 import { mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

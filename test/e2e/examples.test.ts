@@ -41,7 +41,7 @@ test('the shop answers at its site, with the settings of the site', async () => 
 });
 
 test('a service finds the copies of another one through the API and calls one', async () => {
-  const page = await readFile(join(CHECKOUT, 'docs/services.md'), 'utf8');
+  const page = await readFile(join(CHECKOUT, 'docs/reference/services.md'), 'utf8');
   const [, text = ''] = /```yaml\n([^`]*name: caller [\s\S]*?)\n```/.exec(page) ?? [];
   const manifest = parse(text);
   const { server, caPem } = await site.target('root');

@@ -1,6 +1,6 @@
 /**
- * Links through a broker of the operator's own (docs/external-broker.md), and a watcher on the
- * embedded one (docs/uplink.md).
+ * Links through a broker of the operator's own (docs/how-to/external-broker.md), and a watcher on
+ * the embedded one (docs/reference/uplink.md).
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -116,7 +116,10 @@ test('the root has the measured use of a cluster, and of a service that runs the
 });
 
 test('each metric that the Grafana dashboard queries has a value', async () => {
-  const dashboard = await readFile(new URL('../../docs/grafana.json', import.meta.url), 'utf8');
+  const dashboard = await readFile(
+    new URL('../../docs/how-to/grafana.json', import.meta.url),
+    'utf8',
+  );
   const queried = new Set(JSON.stringify(JSON.parse(dashboard)).match(/\btendril_\w+/g));
   expect(queried.size).toBeGreaterThan(18);
   const missing = async () => {

@@ -1,4 +1,4 @@
-/** Backs up and restores a root with the commands in docs/operations.md (ADR 0058). */
+/** Backs up and restores a root with the commands in docs/how-to/operations.md (ADR 0058). */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

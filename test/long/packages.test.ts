@@ -1,4 +1,4 @@
-/** The files of `npm run package`, installed and upgraded as docs/installing.md says. */
+/** The files of `npm run package`, installed and upgraded as docs/how-to/installing.md says. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmod, copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';

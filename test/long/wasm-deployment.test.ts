@@ -1,4 +1,4 @@
-/** WebAssembly tasks have all that other tasks have: docs/tasks.md. */
+/** WebAssembly tasks have all that other tasks have: docs/how-to/tasks.md. */
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,8 +1,11 @@
-/** The commands for backup and restore in docs/operations.md, so that tests run the real guide. */
+/**
+ * The commands for backup and restore in docs/how-to/operations.md, so that tests run the real
+ * guide.
+ */
 import { readFileSync } from 'node:fs';
 import { assert, must } from '../../src/core/base/assert.ts';
 
-const GUIDE = new URL('../../docs/operations.md', import.meta.url);
+const GUIDE = new URL('../../docs/how-to/operations.md', import.meta.url);
 
 /**
  * Returns the first shell block after the heading, with the test's folders. The caller takes the

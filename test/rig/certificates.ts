@@ -71,7 +71,9 @@ export class Certificates {
     return dialOptions(await this.serverIdentity());
   }
 
-  /** Key and certificate for a broker on this machine, made as docs/external-broker.md says. */
+  /**
+   * Key and certificate for a broker on this machine, made as docs/how-to/external-broker.md says.
+   */
   broker(): { readonly certificatePem: string; readonly keyPem: string } {
     const directory = mkdtempSync(join(tmpdir(), 'tendril-broker-'));
     try {

@@ -3,7 +3,7 @@
  * idempotency key and makes one new generation. So the generation shows errors: less than was
  * acknowledged is a lost write, more than was sent is a write that was applied twice, and a read of
  * less than was acknowledged before is stale. (On demand a replica that is cut off may be behind:
- * docs/replicas.md.)
+ * docs/how-to/replicas.md.)
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';

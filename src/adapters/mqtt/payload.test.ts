@@ -4,8 +4,8 @@ import { downMessageSchema, upMessageSchema } from '../../core/model/messages.ts
 import { summary } from '../../core/orchestrator/testing/site.ts';
 import { decode, newCounters } from './payload.ts';
 
-it('finds the examples of docs/uplink.md valid, one of each kind', () => {
-  const text = readFileSync('docs/uplink.md', 'utf8');
+it('finds the examples of docs/reference/uplink.md valid, one of each kind', () => {
+  const text = readFileSync('docs/reference/uplink.md', 'utf8');
   const kinds = [...text.matchAll(/```json\n([\s\S]*?)\n```/g)].map(([, json = '']) => {
     const { type } = JSON.parse(json);
     const schema = type === 'hello' || type === 'report' ? upMessageSchema : downMessageSchema;

@@ -1,4 +1,6 @@
-/** `exec`, `cp` and `port-forward`. Each route upgrades to a WebSocket (docs/debugging.md). */
+/**
+ * `exec`, `cp` and `port-forward`. Each route upgrades to a WebSocket (docs/how-to/debugging.md).
+ */
 
 import type { FastifyReply } from 'fastify';
 import * as z from 'zod/mini';
@@ -46,7 +48,7 @@ const forwardQuerySchema = z.strictObject({
 const errors: readonly ErrorCode[] = ['not_found', 'conflict', 'node_unsuitable'];
 const config = { permission: 'instances.exec', errors } as const;
 const description =
-  'Upgrades to a WebSocket; docs/debugging.md describes its messages. name: an instance, or a service.';
+  'Upgrades to a WebSocket; docs/how-to/debugging.md describes its messages. name: an instance, or a service.';
 
 function options<Query>(operationId: string, summary: string, querystring: Query) {
   const schema = { operationId, summary, description, tags: ['instances'], params, querystring };

@@ -1,4 +1,4 @@
-/** The client's end of a debug session (docs/debugging.md). */
+/** The client's end of a debug session (docs/how-to/debugging.md). */
 
 import { fullId, fullName } from '../../core/base/namespaces.ts';
 import type { DebugControl } from '../../core/model/debug.ts';

@@ -26,7 +26,7 @@ export function register(program: Command, shell: Shell): void {
     .description(
       'Copies a file or a folder from or to an instance, with the permissions of its user. ' +
         'If the destination is a folder, the copy is placed in it. ' +
-        'A relative path in an instance begins at its working directory (docs/debugging.md).',
+        'A relative path in an instance begins at its working directory (docs/how-to/debugging.md).',
     )
     .argument('<source>', 'local path, or NAME:PATH in an instance or a service')
     .argument('<destination>', 'the same; exactly one of the two is local');

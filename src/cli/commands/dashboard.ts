@@ -12,7 +12,7 @@ export function register(program: Command, shell: Shell): void {
     .command('dashboard')
     .description(
       'Serves the dashboard on 127.0.0.1 until Ctrl-C, and prints a link to it. ' +
-        'The page has the rights of your token (docs/dashboard.md).',
+        'The page has the rights of your token (docs/how-to/dashboard.md).',
     )
     .option('--port <port>', 'local port (default: any free port)', parsePort);
   addExamples(command, 'tendril dashboard', 'tendril dashboard --cluster garching --port 8001');

@@ -23,7 +23,7 @@ export function register(program: Command, shell: Shell): void {
     .command('exec')
     .description(
       'Runs a command in an instance, with its user, environment and limits, and ends with the exit code of the command. ' +
-        'The command is killed when this program ends (docs/debugging.md).',
+        'The command is killed when this program ends (docs/how-to/debugging.md).',
     )
     .usage('[options] <name> -- <command...>')
     .argument('<name>', 'instance, or service: then one of its ready instances')

@@ -23,7 +23,7 @@ export function register(program: Command, shell: Shell): void {
     .command('port-forward')
     .description(
       `Forwards connections from ${LOOPBACK} to a TCP port of an instance, until Ctrl-C. ` +
-        'For a service, each connection goes to a ready instance (docs/debugging.md).',
+        'For a service, each connection goes to a ready instance (docs/how-to/debugging.md).',
     )
     .argument('<name>', 'service or instance')
     .argument(

@@ -52,7 +52,7 @@ export function register(program: Command, shell: Shell): void {
     .command('top')
     .description(
       'Measures the CPU and the memory that instances or nodes use now, and lists the busiest first. ' +
-        'CPU is in cores, and 250m is a quarter of a core (docs/debugging.md).',
+        'CPU is in cores, and 250m is a quarter of a core (docs/how-to/debugging.md).',
     )
     .argument('[kind]', 'instances (default) or nodes; can be left out before a name')
     .argument('[name]', 'only this instance, service, node or cluster')

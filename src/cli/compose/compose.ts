@@ -1,6 +1,6 @@
 /**
- * Converts a Docker Compose file to services, configs and secrets (docs/compose.md). It follows the
- * Compose Specification. The caller reads the files that the Compose file names.
+ * Converts a Docker Compose file to services, configs and secrets (docs/how-to/compose.md). It
+ * follows the Compose Specification. The caller reads the files that the Compose file names.
  */
 import { PROJECT_LABEL } from '../../core/model/project.ts';
 import { API_VERSION } from '../../core/model/service.ts';

@@ -38,7 +38,7 @@ export const SERVICE_FIELDS: OtherFields = {
     profiles: 'there are no profiles: move the service to a file of its own, or leave out profiles',
     privileged: NO_RIGHTS,
     device_cgroup_rules: NO_RIGHTS,
-    gpus: 'use resources.devices in a manifest of Tendril (docs/devices.md)',
+    gpus: 'use resources.devices in a manifest of Tendril (docs/how-to/devices.md)',
     group_add: NO_RIGHTS,
     use_api_socket: NO_RIGHTS,
     read_only: NO_CONFINEMENT,

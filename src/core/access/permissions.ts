@@ -1,4 +1,6 @@
-/** The permissions of which roles consist, and the roles that always exist (docs/access.md). */
+/**
+ * The permissions of which roles consist, and the roles that always exist (docs/how-to/access.md).
+ */
 
 /** A binding can limit these to namespaces. */
 export const NAMESPACE_PERMISSIONS = [

@@ -1,7 +1,7 @@
 /**
  * All size and time limits of Tendril. Each comment says what the limit bounds and what it
- * protects; docs/limits.md is generated from them. At a limit Tendril refuses with a clear error,
- * and loses nothing that it has accepted.
+ * protects; docs/reference/limits.md is generated from them. At a limit Tendril refuses with a
+ * clear error, and loses nothing that it has accepted.
  */
 
 import { accessLimits } from './access-limits.ts';

@@ -1,4 +1,4 @@
-/** The audit trail: who changed what, when, and from where (docs/audit.md). */
+/** The audit trail: who changed what, when, and from where (docs/how-to/audit.md). */
 import * as z from 'zod/mini';
 
 /** The sender of a request. */

@@ -1,4 +1,4 @@
-/** The fields of a spec that only containers have, and their rules (docs/containers.md). */
+/** The fields of a spec that only containers have, and their rules (docs/how-to/containers.md). */
 
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../base/length-checks.ts';

@@ -1,6 +1,7 @@
 /**
  * Debug sessions: `exec`, `cp` and `port-forward` (ADR 0033). A client opens a WebSocket at the
- * API, and each level opens a stream to the next one. docs/debugging.md describes the messages.
+ * API, and each level opens a stream to the next one. docs/how-to/debugging.md describes the
+ * messages.
  */
 
 import * as z from 'zod/mini';

@@ -1,4 +1,6 @@
-/** Devices as resources: how specs ask for them, and how nodes report them (docs/devices.md). */
+/**
+ * Devices as resources: how specs ask for them, and how nodes report them (docs/how-to/devices.md).
+ */
 import * as z from 'zod/mini';
 import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits.ts';

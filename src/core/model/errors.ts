@@ -1,6 +1,6 @@
 /**
  * Every error that the API answers or the command line prints: code, HTTP status, message, hint.
- * `docs/errors.md` and the OpenAPI document are generated from it.
+ * `docs/reference/errors.md` and the OpenAPI document are generated from it.
  */
 import { RUNTIME_ERRORS } from './runtime-errors.ts';
 
@@ -39,7 +39,7 @@ const table = {
   too_large: {
     status: 413,
     message: 'Too large',
-    hint: 'Split it into smaller parts. The limits are in docs/limits.md.',
+    hint: 'Split it into smaller parts. The limits are in docs/reference/limits.md.',
   },
   too_slow: {
     status: 408,
@@ -181,7 +181,7 @@ const table = {
   limit_reached: {
     status: 409,
     message: 'Limit reached',
-    hint: 'The limits are in docs/limits.md.',
+    hint: 'The limits are in docs/reference/limits.md.',
   },
   quota_exceeded: {
     status: 409,
@@ -257,7 +257,7 @@ const table = {
   data_dir_corrupt: {
     status: 503,
     message: 'The data directory is damaged',
-    hint: 'Restore it from a backup, see docs/operations.md.',
+    hint: 'Restore it from a backup, see docs/how-to/operations.md.',
   },
   data_dir_foreign: {
     status: 503,
@@ -267,7 +267,7 @@ const table = {
   etcd_refused: {
     status: 503,
     message: 'etcd refuses this orchestrator',
-    hint: 'Check --log-user and --log-password-file, and that the role may read and write the keys of the log: docs/etcd.md.',
+    hint: 'Check --log-user and --log-password-file, and that the role may read and write the keys of the log: docs/how-to/etcd.md.',
   },
   etcd_untrusted: {
     status: 503,
@@ -282,7 +282,7 @@ const table = {
   etcd_damaged: {
     status: 503,
     message: 'etcd has lost entries that it acknowledged',
-    hint: 'It was emptied, replaced or restored from an old backup. See docs/etcd.md.',
+    hint: 'It was emptied, replaced or restored from an old backup. See docs/how-to/etcd.md.',
   },
   disk_full: {
     status: 507,

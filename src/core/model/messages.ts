@@ -1,7 +1,7 @@
 /**
  * The messages between a child and its parent. They are the same between a node and its cluster,
- * and between a cluster and the root. They are JSON over MQTT; docs/uplink.md documents them for
- * operators. The child always opens the connection.
+ * and between a cluster and the root. They are JSON over MQTT; docs/reference/uplink.md documents
+ * them for operators. The child always opens the connection.
  *
  *   child -> parent   hello    the first message of a session: the whole observed state, and the
  *                              version of the desired state that the child has; a large one

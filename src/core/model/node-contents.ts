@@ -1,6 +1,6 @@
 /**
- * Configs and secrets that nodes get as files (docs/configs.md). The parent sends them to its
- * children, and each child reports which nodes have them.
+ * Configs and secrets that nodes get as files (docs/how-to/configs.md). The parent sends them to
+ * its children, and each child reports which nodes have them.
  */
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../base/length-checks.ts';

@@ -1,7 +1,7 @@
 /**
- * What a policy module gets and returns (docs/scheduling.md). Operators write code against these
- * fields, so they keep their names. They contain nothing of the program, the environment or the
- * secrets of a service.
+ * What a policy module gets and returns (docs/how-to/scheduling.md). Operators write code against
+ * these fields, so they keep their names. They contain nothing of the program, the environment or
+ * the secrets of a service.
  */
 import type { Result } from '../base/result.ts';
 import type { PlacementPolicyName, Position } from './service.ts';

@@ -1,4 +1,4 @@
-/** Ports that orchestrators open for users of a service (docs/connections.md). */
+/** Ports that orchestrators open for users of a service (docs/how-to/connections.md). */
 import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../base/ids.ts';
 import { boundedString, maxItems } from '../base/length-checks.ts';

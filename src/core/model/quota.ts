@@ -1,4 +1,4 @@
-/** What a namespace may use, and how many requests it may get (docs/quotas.md). */
+/** What a namespace may use, and how many requests it may get (docs/how-to/quotas.md). */
 import * as z from 'zod/mini';
 import {
   BYTES_PATTERN,

@@ -1,6 +1,6 @@
 /**
  * What each runtime cannot do (ADR 0037). `apply` refuses a spec that asks for it, and names the
- * alternative. The conformance suite and docs/runtimes.md follow the same table.
+ * alternative. The conformance suite and docs/reference/runtimes.md follow the same table.
  */
 import type * as z from 'zod/mini';
 import type { RuntimeName } from './service.ts';

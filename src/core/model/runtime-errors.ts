@@ -38,7 +38,7 @@ export const RUNTIME_ERRORS = {
   volume_missing: {
     status: 409,
     message: 'A volume is missing',
-    hint: 'Put its data back, or give it up with tendril volume accept-loss. See docs/volumes.md.',
+    hint: 'Put its data back, or give it up with tendril volume accept-loss. See docs/how-to/volumes.md.',
   },
   node_unsuitable: {
     status: 422,

@@ -1,6 +1,6 @@
 /**
- * Self-organising services (docs/self-organising.md): what operators declare, what nodes report
- * about the users, and what a DNS server has to know to answer them.
+ * Self-organising services (docs/explanations/self-organising.md): what operators declare, what
+ * nodes report about the users, and what a DNS server has to know to answer them.
  */
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../base/length-checks.ts';

@@ -1,5 +1,6 @@
 /**
- * Volumes: folders that a node keeps for a service. They outlive its instances (docs/volumes.md).
+ * Volumes: folders that a node keeps for a service. They outlive its instances
+ * (docs/how-to/volumes.md).
  */
 
 import * as z from 'zod/mini';

@@ -1,4 +1,4 @@
-/** The rules for the module of `runtime: wasm` (docs/runtimes.md). */
+/** The rules for the module of `runtime: wasm` (docs/reference/runtimes.md). */
 
 import type * as z from 'zod/mini';
 import { partsOf } from './paths.ts';

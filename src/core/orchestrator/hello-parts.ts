@@ -1,6 +1,6 @@
 /**
- * Collects the parts of large hellos (docs/uplink.md). A hello counts only when it is complete,
- * because an instance that it lacks counts as gone.
+ * Collects the parts of large hellos (docs/reference/uplink.md). A hello counts only when it is
+ * complete, because an instance that it lacks counts as gone.
  *
  * Invariants:
  *  O5. The parts of a hello take no more memory than the session takes afterwards: one report for

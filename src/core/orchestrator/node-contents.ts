@@ -1,7 +1,7 @@
 /**
- * Configs and secrets that nodes get as files (docs/configs.md). Each child gets those that match
- * its labels: a node for itself, a cluster for its nodes. A child says in its hello what it has. So
- * a child that connects again gets only what has changed.
+ * Configs and secrets that nodes get as files (docs/how-to/configs.md). Each child gets those that
+ * match its labels: a node for itself, a cluster for its nodes. A child says in its hello what it
+ * has. So a child that connects again gets only what has changed.
  *
  * A node that moves from its home into a formed cluster keeps what both want. So the cluster sends
  * nothing before it has heard from the home.

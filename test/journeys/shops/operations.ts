@@ -252,7 +252,7 @@ async function restartOnce({ chain, timeline }: Journey, service: ShopService): 
   });
 }
 
-/** Follows "Backup" in docs/operations.md. */
+/** Follows "Backup" in docs/how-to/operations.md. */
 async function backUp({ chain, scratch }: Journey): Promise<void> {
   const hq = chain.machine(HQ);
   await hq.stopTendril('SIGTERM');
@@ -261,7 +261,7 @@ async function backUp({ chain, scratch }: Journey): Promise<void> {
   await hq.startTendril();
 }
 
-/** The root loses its disk, and is restored as docs/operations.md describes. */
+/** The root loses its disk, and is restored as docs/how-to/operations.md describes. */
 async function restore({ chain, scratch }: Journey): Promise<void> {
   const hq = chain.machine(HQ);
   await hq.stopTendril('SIGKILL');

@@ -1,4 +1,4 @@
-/** A shell in an instance, over a WebSocket. docs/debugging.md describes the frames. */
+/** A shell in an instance, over a WebSocket. docs/how-to/debugging.md describes the frames. */
 import type { DebugControl, TerminalSize } from '../../../src/core/model/debug.ts';
 import { openWebSocket, request } from '../api/client.ts';
 import { toRequestError } from '../api/error.ts';
