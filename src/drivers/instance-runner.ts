@@ -11,7 +11,7 @@ import { CodedError, type ErrorCode } from '../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../core/model/messages.ts';
 import type { PortSpec } from '../core/model/service.ts';
 import { formatPath } from '../core/model/validation.ts';
-import { IMAGE_VOLUMES, keepsImageVolumes } from '../core/model/volume.ts';
+import { hasState, IMAGE_VOLUMES, keepsImageVolumes } from '../core/model/volume.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { HostPorts } from '../ports/host-ports.ts';
 import type { Logger } from '../ports/logger.ts';
@@ -215,7 +215,7 @@ export class InstanceRunner {
       ...{ ...request, onProgress, onWarning },
       placeImageVolumes: keepsImageVolumes(spec) ? placeImageVolumes : undefined,
     });
-    if (used.spec.volumes.length > 0) await this.#components.volumes.markUsed(used);
+    if (hasState(used.spec)) await this.#components.volumes.markUsed(used);
     return { endpoints, warning: warnings.join('; ') || undefined };
   }
 

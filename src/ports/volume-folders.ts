@@ -17,7 +17,7 @@ export interface VolumeFolders {
    * with `volume_missing`, and creates nothing, if a volume that has been used is not there.
    */
   place(assignment: Assignment): Promise<readonly PlacedVolume[]>;
-  /** Remembers, durably, that the instance has started with its volumes. Never rejects. */
+  /** Records on disk that the instance has used its volumes and host folders. Never rejects. */
   markUsed(assignment: Assignment): Promise<void>;
   /** The volumes that have been used here or have data here, sorted by name. Never rejects. */
   list(): Promise<readonly VolumeReport[]>;

@@ -15,6 +15,8 @@ const usedVolumeSchema = z.object({
   id: z.string().check(z.regex(VOLUME_ID_PATTERN)),
   /** Differs for a folder that was created again, or is on another file system. */
   inode: z.string(),
+  /** See `VolumeReport`. Host folders have no folder in the data directory, so `inode` is empty. */
+  folders: z.optional(z.array(z.string())),
 });
 export type UsedVolume = z.output<typeof usedVolumeSchema>;
 const documentSchema = z.record(z.string().check(z.regex(VOLUME_PATTERN)), usedVolumeSchema);

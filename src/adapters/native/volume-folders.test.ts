@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { assignment } from '../../core/agent/testing.ts';
+import { serviceSpecSchema } from '../../core/model/service.ts';
 import { FileStore } from '../file-store/store.ts';
 import { FileVolumeFolders } from './volume-folders.ts';
 
@@ -98,4 +99,21 @@ test('the empty volume of an instance that never started is not reported', async
   const folders = emptyNode().reboot();
   await folders.place(db);
   expect(await folders.list()).toEqual([]);
+});
+
+test('a node reports the host folders that a service has written, until they are released', async () => {
+  const { reboot } = emptyNode();
+  for (const source of ['/srv/old', '/srv/new']) {
+    const mounts = [
+      { source, target: '/db' },
+      { source: '/srv/config', target: '/config', readOnly: true },
+    ];
+    const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', mounts });
+    await reboot().markUsed({ ...db, spec });
+  }
+  expect(await reboot().list()).toMatchObject([
+    { name: 'db/host-folders', state: 'present', folders: ['/srv/new', '/srv/old'] },
+  ]);
+  await reboot().remove('db', 'host-folders');
+  expect(await reboot().list()).toEqual([]);
 });

@@ -10,10 +10,17 @@ import { KeyedQueue } from '../../async/keyed-queue.ts';
 import { checkVolume, type VolumeOnDisk } from '../../core/agent/volume-check.ts';
 import { limits } from '../../core/base/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { writableFoldersOf } from '../../core/model/host-folders.ts';
 import type { Assignment } from '../../core/model/messages.ts';
-import { VOLUME_PATTERN, volumeOwner } from '../../core/model/volume.ts';
+import {
+  HOST_FOLDERS,
+  isHostFolders,
+  VOLUME_PATTERN,
+  volumeOwner,
+} from '../../core/model/volume.ts';
 import {
   describeWayOut,
+  limitFolders,
   VOLUME_ID_PATTERN,
   type VolumeReport,
 } from '../../core/model/volume-ids.ts';
@@ -66,6 +73,13 @@ export class FileVolumeFolders implements VolumeFolders {
         const inode = await inodeOf(join(this.#directory, volume));
         if (id !== null && inode !== null) await this.#used.set(volume, { id, inode });
       }).catch(() => undefined); // the disk fails; the next start marks the volume
+    const folders = writableFoldersOf(spec);
+    if (folders.length === 0) return;
+    await this.#run(`${volumeOwner(instance, service)}/${HOST_FOLDERS}`, async (volume) => {
+      const used = (await this.#used.read()).get(volume);
+      const all = [...new Set([...folders, ...(used?.folders ?? [])])].slice(0, limits.mounts);
+      await this.#used.set(volume, { id: used?.id ?? createId(), inode: '', folders: all });
+    }).catch(() => undefined);
   }
 
   async list(): Promise<readonly VolumeReport[]> {
@@ -83,7 +97,7 @@ export class FileVolumeFolders implements VolumeFolders {
       });
       if (report) reports.push(report);
     }
-    return reports;
+    return limitFolders(reports);
   }
 
   remove(owner: string, name: string): Promise<void> {
@@ -116,6 +130,8 @@ export class FileVolumeFolders implements VolumeFolders {
 
   /** Null: an unused folder without data, such as one left by a start that has failed. */
   async #report(name: string, used: UsedVolume | undefined): Promise<VolumeReport | null> {
+    if (isHostFolders(name))
+      return used?.folders ? { name, id: used.id, state: 'present', folders: used.folders } : null;
     const { folder, id } = await this.#inspect(name, used);
     if (used) {
       const isPresent = folder === 'present' && id === used.id;
@@ -152,7 +168,7 @@ export class FileVolumeFolders implements VolumeFolders {
   }
 
   async #writeId(volume: string): Promise<string> {
-    const id = randomBytes(8).toString('hex');
+    const id = createId();
     await this.#storeOf(volume).write(idFileOf(volume), Buffer.from(`${id}\n`));
     return id;
   }
@@ -160,6 +176,10 @@ export class FileVolumeFolders implements VolumeFolders {
   #storeOf(volume: string): Store {
     return this.#openStore(join(this.#directory, dirname(volume)));
   }
+}
+
+function createId(): string {
+  return randomBytes(8).toString('hex');
 }
 
 function idFileOf(volume: string): string {

@@ -9,6 +9,8 @@ export const volumeLimits = {
   volumeSets: 10_000,
   /** Volumes that one node or cluster reports. Protects the memory and the log of its parent. */
   reportedVolumes: 1_024,
+  /** Characters in the host folders that one child reports. Protects its messages and the log. */
+  reportedFoldersLength: 32_768,
   /** Volume ids in one assignment. Protects the messages to a cluster with many nodes. */
   assignedVolumeIds: 256,
   /** Removed children whose volume ids are kept for their return. Protects the snapshots. */

@@ -19,11 +19,26 @@ const volumeReportSchema = z.strictObject({
    * data is on a disk, but the child has no record of its use.
    */
   state: z.enum(['present', 'missing', 'found']),
+  /** For `host-folders`: the paths that its instances could write to, newest first. */
+  folders: z.optional(
+    z.array(boundedString(limits.reportedFoldersLength)).check(maxItems(limits.mounts)),
+  ),
 });
 export type VolumeReport = z.output<typeof volumeReportSchema>;
 export const volumeReportsSchema = z
   .array(volumeReportSchema)
   .check(maxItems(limits.reportedVolumes));
+
+/** Omits the `folders` that exceed the limit. Their volume still binds its service to the child. */
+export function limitFolders(reports: readonly VolumeReport[]): VolumeReport[] {
+  let length = 0;
+  return reports.map((report) => {
+    if (!report.folders) return report;
+    length += JSON.stringify(report.folders).length;
+    const { id, name, state } = report;
+    return length <= limits.reportedFoldersLength ? report : { name, id, state };
+  });
+}
 
 const knownVolumeSchema = z.strictObject({
   /** As in `spec.volumes`. */

@@ -26,6 +26,11 @@ export const VOLUME_PATTERN = new RegExp(`^${FULL_NAME_SOURCE}(?:\\.[1-9]\\d?)?/
 /** Stands for the writable host folders of a service in the list of its volumes. */
 export const HOST_FOLDERS = 'host-folders';
 
+/** `volume`: such as `db/data`. */
+export function isHostFolders(volume: string): boolean {
+  return volume.endsWith(`/${HOST_FOLDERS}`);
+}
+
 /** The volume in which a node keeps the data in the `VOLUME`s of a service's image. */
 export const IMAGE_VOLUMES = 'image-volumes';
 

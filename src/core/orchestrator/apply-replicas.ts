@@ -145,6 +145,9 @@ export function applyRecovery(
   state.tasks.nextRun += skipped;
   state.objects.skipVersions(skipped);
   for (const child of state.children.values()) child.awaitsVolumeReport = true;
+  for (const service of state.services.values())
+    if (state.instancesOf(service.key).some(({ child }) => child !== null))
+      service.isRestored = true;
   for (const replica of [...state.replicas.values()])
     if (replica.id !== id) state.replicas.delete(replica.id);
   changes.groupChanged = true;

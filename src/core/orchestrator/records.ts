@@ -78,6 +78,8 @@ export interface ServiceRecord {
   migration?: MigrationOrder | undefined;
   /** For a service of the parent: see `SentAssignment.knownVolumes`. */
   knownVolumes?: readonly KnownVolume[] | undefined;
+  /** It had a place in the restored backup, so the log knows where it kept data at that time. */
+  isRestored?: true | undefined;
   /** With the strategy `canary`: the generation that may replace all instances. */
   promoted?: number | undefined;
   /** Users of a self-organising service that were moved to another instance, oldest first. */

@@ -1,7 +1,8 @@
 /** The ids of the volumes that each child has reported, in the replicated state (ADR 0057). */
 import { splitLevel } from '../base/ids.ts';
 import { limits } from '../base/limits.ts';
-import type { VolumeReport } from '../model/volume-ids.ts';
+import { isHostFolders } from '../model/volume.ts';
+import { limitFolders, type VolumeReport } from '../model/volume-ids.ts';
 
 export interface VolumeRecord extends Omit<VolumeReport, 'state'> {
   /**
@@ -64,7 +65,8 @@ export class VolumeIdTable {
     const reports = [...this.#current.values()].flat().flatMap(reportForParent);
     // If there are too many, the operator needs to see the missing ones.
     reports.sort((a, b) => Number(b.state === 'missing') - Number(a.state === 'missing'));
-    this.#forParent = reports.length > 0 ? reports.slice(0, limits.reportedVolumes) : undefined;
+    this.#forParent =
+      reports.length > 0 ? limitFolders(reports.slice(0, limits.reportedVolumes)) : undefined;
     return this.#forParent;
   }
 
@@ -80,12 +82,17 @@ export class VolumeIdTable {
 }
 
 /** Empty for the volume of a service that was declared in this cluster. */
-function reportForParent({ id, name: volume, state }: VolumeRecord): VolumeReport[] {
+function reportForParent({ folders, id, name: volume, state }: VolumeRecord): VolumeReport[] {
   const [owner = '', name] = volume.split('/');
   const { level, name: service } = splitLevel(owner);
   if (level === 0 || state === 'deleted') return [];
   const ownerAbove = level === 1 ? service : `${service}.${level - 1}`;
-  return [{ name: `${ownerAbove}/${name}`, id, state: state === 'lost' ? 'missing' : state }];
+  const report: VolumeReport = {
+    name: `${ownerAbove}/${name}`,
+    id,
+    state: state === 'lost' ? 'missing' : state,
+  };
+  return [folders ? { ...report, folders } : report];
 }
 
 /**
@@ -97,12 +104,14 @@ export function mergeReports(
   reports: readonly VolumeReport[],
 ): VolumeRecord[] {
   const keyOf = ({ id, name }: VolumeRecord) => `${name} ${id}`;
-  const unseen = new Map(reports.map((report) => [keyOf(report), report]));
+  const unseen = new Map(limitFolders(reports).map((report) => [keyOf(report), report]));
   const remembered = new Set(reports.flatMap(({ name, state }) => (state === 'found' ? [] : name)));
   const kept = records.flatMap((record): VolumeRecord[] => {
     const report = unseen.get(keyOf(record));
     unseen.delete(keyOf(record));
-    if (report) return [{ ...record, state: stateAfter(record, report) }];
+    if (report) return [{ ...report, state: stateAfter(record, report) }];
+    // A node cannot tell whether a host folder still has its data, so none counts as missing.
+    if (isHostFolders(record.name)) return [];
     const wasUsed = record.state === 'present' || record.state === 'missing';
     return wasUsed && !remembered.has(record.name) ? [{ ...record, state: 'missing' }] : [];
   });

@@ -1,6 +1,7 @@
 /** The ids of volumes in the log (R12). */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { assignment } from '../agent/testing.ts';
+import { serviceSpecSchema } from '../model/service.ts';
 import type { VolumeReport } from '../model/volume-ids.ts';
 import { encodeCommand } from './commands.ts';
 import { OrchestratorState } from './state.ts';
@@ -22,6 +23,12 @@ const knownAt = (site: TestOrchestrator, child: string) =>
   [...(site.told.get(child)?.values() ?? [])].map(({ knownVolumes }) => knownVolumes);
 const problems = ({ core }: TestOrchestrator) =>
   volumeViews(core.state).map(({ child, problem }) => `${child} ${problem ?? 'ok'}`);
+
+function restore(site: TestOrchestrator): void {
+  const command = { type: 'recovered', epoch: 'e1', id: 'r', name: 'r', former: [] } as const;
+  const entry = encodeCommand({ atMs: site.nowMs, command });
+  site.step({ type: 'entryCommitted', index: site.entries.length + 1, data: entry });
+}
 
 /** `db` has run on n1 with the volume X. */
 function used(): TestOrchestrator {
@@ -120,9 +127,7 @@ test.each(['connects', 'is cordoned'])(
     const site = new TestOrchestrator();
     for (const name of ['n1', 'n2']) site.node(name);
     site.step({ type: 'childLinkClosed', child: 'n2' });
-    const command = { type: 'recovered', epoch: 'e1', id: 'r', name: 'r', former: [] } as const;
-    const entry = encodeCommand({ atMs: site.nowMs, command });
-    site.step({ type: 'entryCommitted', index: site.entries.length + 1, data: entry });
+    restore(site);
     site.request(db());
     site.pass(60_000, 'n1');
     const [id = ''] = site.core.state.instances.keys();
@@ -135,6 +140,79 @@ test.each(['connects', 'is cordoned'])(
     expect(site.view(id).child).toBe(end === 'connects' ? 'n2' : 'n1');
   },
 );
+
+describe('containers without a declared volume', () => {
+  const specOf = (more = {}) =>
+    serviceSpecSchema.parse({ runtime: 'container', image: 'db:1', ...more });
+  const container = (name: string, more = {}) =>
+    ({ type: 'applyService', name, labels: {}, spec: specOf(more) }) as const;
+  const mount = (readOnly: boolean) => ({
+    mounts: [{ source: '/srv/db', target: '/db', readOnly }],
+  });
+  const folders = { ...data(X, 'present', 'db/host-folders'), folders: ['/srv/db'] };
+
+  function twoNodes(): TestOrchestrator {
+    const site = new TestOrchestrator();
+    site.runtimes = ['container'];
+    for (const name of ['n1', 'n2']) site.node(name);
+    return site;
+  }
+
+  test.each([
+    ['writes a host folder', container('db', mount(false)), folders],
+    ['reads the host folder of another', container('backup', mount(true)), folders],
+    ['has a VOLUME in its image', container('db'), data(X, 'present', 'db/image-volumes')],
+  ])('after a restore, a newer service that %s returns to its data', (_, request, reported) => {
+    const site = twoNodes();
+    site.step({ type: 'childLinkClosed', child: 'n2' });
+    restore(site);
+    site.request(request);
+    site.pass(60_000, 'n1');
+    const [id = ''] = site.core.state.instances.keys();
+    expect(site.view(id).reason).toMatch(/^waits for n2, which may have its/);
+    site.hello('n2');
+    report(site, 'n2', reported);
+    expect(site.view(id).child).toBe('n2');
+  });
+
+  test('a stateless service from the backup still fails over', () => {
+    const site = twoNodes();
+    site.request(container('web'));
+    site.obey('n1', 'n2');
+    const [home = '', other = ''] = site.on('n1').length > 0 ? ['n1', 'n2'] : ['n2', 'n1'];
+    site.step({ type: 'childLinkClosed', child: home });
+    restore(site);
+    site.pass(120_000, other);
+    expect(site.on(other)).toHaveLength(1);
+  });
+
+  test('a site passes host folders on to its parent, and never reports them as missing', () => {
+    const site = twoNodes();
+    report(site, 'n1', { ...folders, name: 'db.1/host-folders' });
+    expect(site.core.state.volumes.ids.forParent).toEqual([folders]);
+    report(site, 'n1');
+    expect(site.core.state.volumes.ids.forParent).toBeUndefined();
+  });
+
+  test('the paths in a report are limited, and the volumes beyond the limit still count', () => {
+    const site = twoNodes();
+    const long = (name: string) => ({ ...folders, name, folders: [`/${'a'.repeat(20_000)}`] });
+    report(site, 'n1', long('a/host-folders'), long('b/host-folders'));
+    const sets = site.core.state.volumes.all();
+    expect(sets.map((set) => set.folders?.length)).toEqual([1, undefined]);
+  });
+
+  test('a reinstalled site waits for the VOLUME that its parent expects', () => {
+    const site = twoNodes();
+    const spec = specOf({ replicas: 'per-cluster' });
+    const knownVolumes = [{ name: 'image-volumes', id: X }];
+    site.fromParent({ id: 'db-7', service: 'db', spec, knownVolumes });
+    site.pass(1_000, 'n1', 'n2');
+    expect([...site.on('n1'), ...site.on('n2')]).toEqual([]);
+    report(site, 'n2', data(X, 'found', 'db.1/image-volumes'));
+    expect(site.on('n2')).toHaveLength(1);
+  });
+});
 
 /** A reinstalled site, whose parent expects the volume X there. */
 function reinstalledSite() {

@@ -7,9 +7,16 @@
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits.ts';
 import { ok } from '../base/result.ts';
+import { hostFoldersOf } from '../model/host-folders.ts';
 import type { ServiceSpec } from '../model/service.ts';
 import type { RefusalView } from '../model/views.ts';
-import { IMAGE_VOLUMES, possibleVolumesOf, volumeOwner } from '../model/volume.ts';
+import {
+  hasState,
+  IMAGE_VOLUMES,
+  keepsImageVolumes,
+  possibleVolumesOf,
+  volumeOwner,
+} from '../model/volume.ts';
 import { describeWayOut, type KnownVolume, type VolumeReport } from '../model/volume-ids.ts';
 import type { Demand } from '../placement/requirement.ts';
 import type { Changes } from './changes.ts';
@@ -20,7 +27,13 @@ import { assignmentOf, reviseAssignment } from './services.ts';
 import type { OrchestratorState } from './state.ts';
 import { mergeReports, type VolumeRecord } from './volume-id-table.ts';
 import { servicesOf } from './volume-requests.ts';
-import { claimVolumes, describeVolumes, ownerOf, WAITS_FOR_VOLUMES } from './volumes.ts';
+import {
+  addFolders,
+  claimVolumes,
+  describeVolumes,
+  ownerOf,
+  WAITS_FOR_VOLUMES,
+} from './volumes.ts';
 
 /** For the assignment of the instance. Undefined: there are none. */
 export function knownVolumesOf(
@@ -90,6 +103,8 @@ export function recordVolumes(
     const isInUse = name === IMAGE_VOLUMES && claimImageVolumes(state, owner, child, changes, atMs);
     if (record.state !== 'missing' && !isInUse) changes.event(subject, `found on ${child}`);
   }
+  for (const { folders, name, state: now } of records)
+    if (folders && now !== 'deleted') addFolders(state, name.split('/')[0] ?? '', child, folders);
   const recorded = new Set(records.map(({ name }) => name));
   for (const set of state.volumes.all()) {
     if (set.child !== child) continue;
@@ -233,6 +248,26 @@ interface VolumeDemand {
   readonly isNew: boolean;
 }
 
+/**
+ * Whether a spec without state may still depend on data that a restored log does not know: in the
+ * `VOLUME` of its image, or in a host folder that it reads. Services from the backup are exempt, so
+ * that they still fail over. So are those of the parent, which sends the ids of their volumes.
+ */
+function mayHaveUnknownData(service: ServiceRecord, spec: ServiceSpec): boolean {
+  if (service.isRestored || service.owner !== 'user') return false;
+  return keepsImageVolumes(spec) || hostFoldersOf(spec).length > 0;
+}
+
+/** Whether `findAwaitedVolumes` may hold back an instance of a spec without state. */
+export function mayAwaitVolumes(state: OrchestratorState, key: string, spec: ServiceSpec): boolean {
+  const service = keepsImageVolumes(spec) && state.services.get(key);
+  if (!service) return false;
+  if (findAbsent(state, service).length > 0) return true;
+  if (!mayHaveUnknownData(service, spec)) return false;
+  for (const child of state.children.values()) if (child.awaitsVolumeReport) return true;
+  return false;
+}
+
 /** R12: why the instance has to wait for its data before it gets a place. Null: it need not. */
 export function findAwaitedVolumes(
   state: OrchestratorState,
@@ -245,7 +280,7 @@ export function findAwaitedVolumes(
     return { child: state.name, kind: WAITS_FOR_VOLUMES, detail };
   }
   const hasOwnChild = place !== undefined && place !== OWN_NODES;
-  if (!isNew || spec.volumes.length === 0 || hasOwnChild) return null;
+  if (!isNew || hasOwnChild || !(hasState(spec) || mayHaveUnknownData(service, spec))) return null;
   for (const { awaitsVolumeReport, cordoned, record } of state.children.values()) {
     const { isFree, kind, name } = record;
     if (!awaitsVolumeReport || cordoned || isFree) continue;

@@ -11,7 +11,7 @@ import type { PlacementRequest, PlacementResult } from './placer.ts';
 import { OWN_NODES } from './places.ts';
 import { type FolderHomes, findFolderHomes } from './shared-folders.ts';
 import type { OrchestratorState } from './state.ts';
-import { findAwaitedVolumes } from './volume-ids.ts';
+import { findAwaitedVolumes, mayAwaitVolumes } from './volume-ids.ts';
 import {
   deletingVolume,
   describeVolumes,
@@ -49,7 +49,11 @@ export class VolumePlacer {
 
   /** Whether `find` and `notePlace` apply to instances of this spec. */
   handles(spec: ServiceSpec, { service }: PlacementRequest): boolean {
-    return isStateful(this.#state, service, spec) || hostFoldersOf(spec).length > 0;
+    return (
+      isStateful(this.#state, service, spec) ||
+      hostFoldersOf(spec).length > 0 ||
+      mayAwaitVolumes(this.#state, service, spec)
+    );
   }
 
   /**

@@ -181,15 +181,19 @@ export function claimVolumes(
   const present = instancesOfOwner(state, instance).filter((one) => one.child === child);
   if (present.length > sets.length)
     state.volumes.put({ owner, child, names, createdAtMs: atMs, isUsed: false });
-  claimFolders(state, instance);
+  addFolders(state, owner, child, writableFoldersOf(state.specOf(instance)));
 }
 
 /** Earlier folders stay in the set, because a rollback needs them. The oldest are dropped. */
-function claimFolders(state: OrchestratorState, instance: InstanceRecord): void {
-  const folders = writableFoldersOf(state.specOf(instance));
+export function addFolders(
+  state: OrchestratorState,
+  owner: string,
+  child: string,
+  folders: readonly string[],
+): void {
   if (folders.length === 0) return;
-  for (const set of state.volumes.of(ownerOf(state, instance)))
-    if (set.child === instance.child)
+  for (const set of state.volumes.of(owner))
+    if (set.child === child)
       set.folders = [...new Set([...folders, ...(set.folders ?? [])])].slice(0, FOLDERS_MAX);
 }
 
