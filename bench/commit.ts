@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { LevelRaftStorage } from '../src/adapters/level/raft-storage.ts';
-import type { PlacementPolicyName } from '../src/core/model/service.ts';
+import type { PlacementPolicyName } from '../src/core/model/spec/service.ts';
 import type { Log } from '../src/ports/log.ts';
 import { aloneOn } from '../test/rig/lone-replica.ts';
 import { type Bench, type BenchContext, type Figure, figure } from './bench.ts';

@@ -7,24 +7,24 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { systemClock } from '../src/adapters/system-clock/clock.ts';
 import { InputQueue } from '../src/async/input-queue.ts';
 import { assert } from '../src/core/base/assert.ts';
-import { limits } from '../src/core/base/limits.ts';
+import { limits } from '../src/core/base/limits/limits.ts';
 import { Prng } from '../src/core/base/prng.ts';
 import { textHash } from '../src/core/base/text-hash.ts';
 import { summaryOfNode } from '../src/core/capacity/summaries.ts';
 import { withFeatures } from '../src/core/model/features.ts';
-import type { DesiredMessage, Hello, Report } from '../src/core/model/messages.ts';
+import type { DesiredMessage, Hello, Report } from '../src/core/model/messages/messages.ts';
+import type { Summary } from '../src/core/model/messages/summary.ts';
 import type { ClientRequest } from '../src/core/model/requests.ts';
-import type { PlacementPolicyName } from '../src/core/model/service.ts';
-import type { Summary } from '../src/core/model/summary.ts';
-import type { TaskReport } from '../src/core/model/task-messages.ts';
+import type { PlacementPolicyName } from '../src/core/model/spec/service.ts';
 import type {
   OrchestratorEffect,
   OrchestratorInit,
   OrchestratorInput,
 } from '../src/core/orchestrator/contract.ts';
 import { Orchestrator } from '../src/core/orchestrator/orchestrator.ts';
+import { StepPacer } from '../src/drivers/orchestrator/step-pacer.ts';
 import { sha256 } from '../src/drivers/sha256.ts';
-import { StepPacer } from '../src/drivers/step-pacer.ts';
+import type { TaskReport } from '../src/features/tasks/core/task-messages.ts';
 import type { Log } from '../src/ports/log.ts';
 
 const TICK_MS = 500;

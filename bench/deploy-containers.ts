@@ -8,9 +8,9 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { EngineApi } from '../src/adapters/docker/engine-api.ts';
-import { limits } from '../src/core/base/limits.ts';
-import { serviceSchema } from '../src/core/model/service.ts';
+import { EngineApi } from '../src/adapters/docker/engine/engine-api.ts';
+import { limits } from '../src/core/base/limits/limits.ts';
+import { serviceSchema } from '../src/core/model/spec/service.ts';
 import type { Deployment } from '../test/rig/deployment.ts';
 import type { DockerRig } from '../test/rig/docker.ts';
 import { until } from '../test/rig/until.ts';

@@ -5,8 +5,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { accept } from '../src/cli/api/accept.ts';
 import { must } from '../src/core/base/assert.ts';
-import type { ResourceVector } from '../src/core/model/summary.ts';
-import { TOP_PATH, topViewSchema } from '../src/core/model/top.ts';
+import type { ResourceVector } from '../src/core/model/messages/summary.ts';
+import { TOP_PATH, topViewSchema } from '../src/features/debug/core/top.ts';
 import type { Deployment } from '../test/rig/deployment.ts';
 import { type Bench, type BenchContext, figure, timeOf } from './bench.ts';
 import { linePlot } from './plot/plot.ts';

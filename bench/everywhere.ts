@@ -3,8 +3,8 @@
  * everywhere, in virtual time, next to what the network and the start of a program take.
  */
 import { must } from '../src/core/base/assert.ts';
-import { serviceSpecSchema } from '../src/core/model/service.ts';
-import { serviceView } from '../src/core/orchestrator/service-views.ts';
+import { serviceSpecSchema } from '../src/core/model/spec/service.ts';
+import { serviceView } from '../src/services/reconcile/core/service-views.ts';
 import { CALM_DEPLOYMENT } from '../src/sim/deployment/deployment-knobs.ts';
 import { DeploymentWorld } from '../src/sim/deployment/deployment-world.ts';
 import { type Bench, figure } from './bench.ts';

@@ -3,7 +3,7 @@
  * memory and CPU time of the orchestrator and of a worker should not depend on their number.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { LeadershipMode } from '../src/core/model/replicas.ts';
+import type { LeadershipMode } from '../src/core/model/views/replicas.ts';
 import type { Deployment } from '../test/rig/deployment.ts';
 import { type BenchContext, type Figure, figure, median } from './bench.ts';
 import { linePlot } from './plot/plot.ts';

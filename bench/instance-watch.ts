@@ -3,7 +3,7 @@
  */
 import type { ApiClient } from '../src/cli/api/api-client.ts';
 import { StreamBroken } from '../src/cli/api/failures.ts';
-import type { InstanceView } from '../src/core/model/views.ts';
+import type { InstanceView } from '../src/core/model/views/views.ts';
 
 type Condition = (instances: readonly InstanceView[]) => boolean;
 

@@ -10,7 +10,7 @@ import { createProcessRuntime } from '../src/adapters/native/process.ts';
 import { readRecord } from '../src/adapters/native/record.ts';
 import { systemClock } from '../src/adapters/system-clock/clock.ts';
 import { assert } from '../src/core/base/assert.ts';
-import { serviceSpecSchema } from '../src/core/model/service.ts';
+import { serviceSpecSchema } from '../src/core/model/spec/service.ts';
 import type { Runtime } from '../src/ports/runtime.ts';
 import { type Bench, type Figure, figure, median } from './bench.ts';
 

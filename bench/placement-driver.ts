@@ -1,6 +1,6 @@
 /** Instances requested at once from an orchestrator core with 10,000 simulated children. */
 import { assert } from '../src/core/base/assert.ts';
-import { type PlacementPolicyName, serviceSpecSchema } from '../src/core/model/service.ts';
+import { type PlacementPolicyName, serviceSpecSchema } from '../src/core/model/spec/service.ts';
 import type { Log } from '../src/ports/log.ts';
 import { CoreDriver, type CoreTimes } from './core-driver.ts';
 

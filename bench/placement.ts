@@ -7,7 +7,7 @@ import { performance } from 'node:perf_hooks';
 import { assert, must } from '../src/core/base/assert.ts';
 import { Prng } from '../src/core/base/prng.ts';
 import { summaryOfNode } from '../src/core/capacity/summaries.ts';
-import { serviceSpecSchema } from '../src/core/model/service.ts';
+import { serviceSpecSchema } from '../src/core/model/spec/service.ts';
 import { Ranking } from '../src/core/placement/ranking.ts';
 import { type Candidate, type Demand, demandOf } from '../src/core/placement/requirement.ts';
 import { refusalsOf } from '../src/core/placement/scoring.ts';

@@ -6,14 +6,14 @@ import { performance } from 'node:perf_hooks';
 import { assert } from '../src/core/base/assert.ts';
 import { Prng } from '../src/core/base/prng.ts';
 import { summaryOfNode } from '../src/core/capacity/summaries.ts';
+import { parseSelector } from '../src/core/model/selector.ts';
 import {
   nearestMiss,
   type PoolNode,
   type PoolQuery,
   poolNode,
   searchPool,
-} from '../src/core/formation/pool.ts';
-import { parseSelector } from '../src/core/formation/selector.ts';
+} from '../src/features/micro-clouds/core/pool.ts';
 import { type Bench, type Figure, figure, median } from './bench.ts';
 
 const NODES = 10_000;

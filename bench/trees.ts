@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { must } from '../src/core/base/assert.ts';
 import { Prng, pick } from '../src/core/base/prng.ts';
-import type { SelfOrganising } from '../src/core/model/self-organising.ts';
+import type { SelfOrganising } from '../src/core/model/spec/self-organising.ts';
 import { type Bench, type BenchContext, type Figure, figure, median, p99 } from './bench.ts';
 import { cumulativeShares, linePlot, type Series } from './plot/plot.ts';
 import { roundUp } from './plot/scale.ts';

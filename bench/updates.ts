@@ -4,7 +4,7 @@
  */
 import { request } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
-import { serviceSchema } from '../src/core/model/service.ts';
+import { serviceSchema } from '../src/core/model/spec/service.ts';
 import type { Deployment, ProcessSpec } from '../test/rig/deployment.ts';
 import type { DockerRig } from '../test/rig/docker.ts';
 import { until } from '../test/rig/until.ts';

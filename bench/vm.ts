@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from '../src/core/base/assert.ts';
-import { bootArtifactsOf } from '../src/core/model/vm.ts';
+import { bootArtifactsOf } from '../src/core/model/spec/vm.ts';
 import { RuntimeNode } from '../test/conformance/runtime-node.ts';
 import { GuestFiles, vmFixture } from '../test/conformance/vm-fixture.ts';
 import { print } from '../test/rig/unikernels.ts';

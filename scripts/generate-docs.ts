@@ -10,7 +10,7 @@ import { buildProgram } from '../src/cli/program.ts';
 import type { Shell } from '../src/cli/shell.ts';
 import { must } from '../src/core/base/assert.ts';
 import { formatDuration } from '../src/core/base/duration.ts';
-import { limits } from '../src/core/base/limits.ts';
+import { limits } from '../src/core/base/limits/limits.ts';
 import { formatBytes } from '../src/core/base/quantity.ts';
 import { ERRORS } from '../src/core/model/errors.ts';
 import {
@@ -18,10 +18,10 @@ import {
   HEALTH_CHECK,
   IDEMPOTENCY_CHECK,
   LIST,
-} from '../src/core/protocol/constellations.ts';
-import { explore } from '../src/core/protocol/explore.ts';
-import { formationProtocol } from '../src/core/protocol/formation.ts';
-import { type Protocol, projections } from '../src/core/protocol/protocol.ts';
+} from '../src/features/micro-clouds/core/protocol/constellations.ts';
+import { explore } from '../src/features/micro-clouds/core/protocol/explore.ts';
+import { formationProtocol } from '../src/features/micro-clouds/core/protocol/formation.ts';
+import { type Protocol, projections } from '../src/features/micro-clouds/core/protocol/protocol.ts';
 import { NODE_COMMANDS } from '../src/server/commands.ts';
 import { sequenceDiagram } from './protocol-diagram.ts';
 
@@ -102,7 +102,7 @@ ${rows.join('\n')}
 `;
 }
 
-/** `source`: the text of src/core/base/limits.ts, and of the files that it includes. */
+/** `source`: the text of src/core/base/limits/limits.ts, and of the files that it includes. */
 export function limitsPage(source: string): string {
   const reasons = reasonsIn(source);
   const rows = Object.entries(limits).map(

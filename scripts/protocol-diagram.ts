@@ -1,5 +1,10 @@
 /** Draws a protocol of src/core/protocol/ as a sequence diagram for Mermaid. */
-import { type Block, type Protocol, partsOf, projections } from '../src/core/protocol/protocol.ts';
+import {
+  type Block,
+  type Protocol,
+  partsOf,
+  projections,
+} from '../src/features/micro-clouds/core/protocol/protocol.ts';
 
 /** How the first branch of a block begins, and how the others do. */
 const KEYWORDS: Readonly<Record<Block['type'], readonly [string, string]>> = {

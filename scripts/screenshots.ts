@@ -5,7 +5,7 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
-import { READINGS_PATH, readingsViewSchema } from '../src/core/model/readings-view.ts';
+import { READINGS_PATH, readingsViewSchema } from '../src/core/model/views/readings-view.ts';
 import { LOOKS, showView, TestBrowser } from '../test/rig/browser.ts';
 import { openDialog, previewManifest } from '../test/rig/browser-actions.ts';
 

@@ -1,7 +1,7 @@
 /** Simulation: `npm run sim -- --help` shows the options. */
 import { parseArgs } from 'node:util';
 import { decodeFrame, encodeFrame } from '../src/adapters/peer/frames.ts';
-import { LEADERSHIP_MODES, type LeadershipMode } from '../src/core/model/replicas.ts';
+import { LEADERSHIP_MODES, type LeadershipMode } from '../src/core/model/views/replicas.ts';
 import type { Print } from '../src/core/raft/testing/digest.ts';
 import { type RunName, runs } from '../src/core/raft/testing/runs.ts';
 import { runDeploymentSeed } from '../src/sim/deployment/deployment-run.ts';

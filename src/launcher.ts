@@ -34,7 +34,7 @@ await import(
 
 async function tryVersion(folders: VersionFolders, version: string): Promise<void> {
   const { runTrial } = await import('./adapters/versions/trial.ts');
-  const { upgradeLimits } = await import('./core/base/upgrade-limits.ts');
+  const { upgradeLimits } = await import('./features/upgrades/core/limits.ts');
   const stopped = new AbortController();
   const stop = () => stopped.abort();
   process.on('SIGINT', stop).on('SIGTERM', stop);

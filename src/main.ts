@@ -15,14 +15,18 @@ process.exitCode = await runProgram(
   processShell({
     software: TENDRIL_VERSION,
     storedDecisions: async (directory) =>
-      (await import('./server/stored-decisions.ts')).readStoredDecisions(directory),
-    isolation: async () => (await import('./adapters/native/isolation.ts')).detectProtection(),
+      (await import('./services/scheduling/node/stored-decisions.ts')).readStoredDecisions(
+        directory,
+      ),
+    isolation: async () =>
+      (await import('./adapters/native/linux/isolation.ts')).detectProtection(),
     python: async () => (await import('./adapters/native/python.ts')).detectPython(),
     containers: async (env) =>
-      (await import('./adapters/docker/diagnose-engine.ts')).diagnoseEngine(env),
+      (await import('./adapters/docker/engine/diagnose-engine.ts')).diagnoseEngine(env),
     virtualMachines: async () =>
       (await import('./adapters/native/vm/diagnose-qemu.ts')).diagnoseQemu(),
-    latency: async () => (await import('./server/latency-probe.ts')).detectLatencyProbe(),
+    latency: async () =>
+      (await import('./services/self-organising/node/latency-probe.ts')).detectLatencyProbe(),
     dataDirectory: (option) => chooseDataDirectory({ option, environment: process.env }),
   }),
   { more: NODE_COMMANDS },

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { cliPage, errorsPage, limitsPage, protocolsPage } from '../scripts/generate-docs.ts';
 import { sequenceDiagram } from '../scripts/protocol-diagram.ts';
-import { limits } from '../src/core/base/limits.ts';
+import { limits } from '../src/core/base/limits/limits.ts';
 import { ERRORS } from '../src/core/model/errors.ts';
-import { attempt } from '../src/core/protocol/protocol.ts';
+import { attempt } from '../src/features/micro-clouds/core/protocol/protocol.ts';
 
 const BASE = new URL('../src/core/base/', import.meta.url);
 const limitsSource = readdirSync(BASE)

@@ -6,9 +6,9 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import * as z from 'zod/mini';
-import { CHECK_KINDS } from '../src/core/model/health.ts';
-import { ABILITIES, type Ability, isAble } from '../src/core/model/runtime-abilities.ts';
-import { type RuntimeName, serviceSchema } from '../src/core/model/service.ts';
+import { CHECK_KINDS } from '../src/core/model/spec/health.ts';
+import { ABILITIES, type Ability, isAble } from '../src/core/model/spec/runtime-abilities.ts';
+import { type RuntimeName, serviceSchema } from '../src/core/model/spec/service.ts';
 
 const page = readFileSync(new URL('../docs/reference/services.md', import.meta.url), 'utf8');
 

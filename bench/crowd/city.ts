@@ -1,6 +1,6 @@
 /** A simulated city with equal machines at sites side by side, and a self-organising service. */
 import { must } from '../../src/core/base/assert.ts';
-import { type ServiceSpec, serviceSpecSchema } from '../../src/core/model/service.ts';
+import { type ServiceSpec, serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import { CALM_DEPLOYMENT } from '../../src/sim/deployment/deployment-knobs.ts';
 import { DeploymentWorld } from '../../src/sim/deployment/deployment-world.ts';
 

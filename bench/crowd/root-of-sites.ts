@@ -8,15 +8,15 @@ import { Prng } from '../../src/core/base/prng.ts';
 import { gridOf } from '../../src/core/capacity/grid.ts';
 import { mergeSummaries, summaryOfNode } from '../../src/core/capacity/summaries.ts';
 import { withFeatures } from '../../src/core/model/features.ts';
-import { ALONE } from '../../src/core/model/leadership.ts';
+import { ALONE } from '../../src/core/model/messages/leadership.ts';
 import {
   type DownMessage,
   encodeMessage,
   type InstanceReport,
   type UpMessage,
-} from '../../src/core/model/messages.ts';
+} from '../../src/core/model/messages/messages.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
-import type { Position } from '../../src/core/model/service.ts';
+import type { Position } from '../../src/core/model/spec/service.ts';
 import type { OrchestratorInput } from '../../src/core/orchestrator/contract.ts';
 import { Orchestrator } from '../../src/core/orchestrator/orchestrator.ts';
 import { orchestratorInit } from '../core-driver.ts';

@@ -8,12 +8,12 @@ import { once } from 'node:events';
 import { chownSync, mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Cgroups, removeCgroups } from '../../src/adapters/native/cgroup.ts';
-import { chainTo } from '../../src/adapters/native/exec-chain.ts';
-import { Isolation } from '../../src/adapters/native/isolation.ts';
+import { Cgroups, removeCgroups } from '../../src/adapters/native/linux/cgroup.ts';
+import { chainTo } from '../../src/adapters/native/linux/exec-chain.ts';
+import { Isolation } from '../../src/adapters/native/linux/isolation.ts';
 import { execute } from '../../src/adapters/native/run.ts';
 import { must } from '../../src/core/base/assert.ts';
-import { serviceSpecSchema } from '../../src/core/model/service.ts';
+import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import { serveParent } from '../subprocess/serve-parent.ts';
 
 export interface BareLoad {

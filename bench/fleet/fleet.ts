@@ -4,9 +4,9 @@
  */
 import { freemem } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { signalProcess } from '../../src/adapters/native/proc.ts';
+import { signalProcess } from '../../src/adapters/native/linux/proc.ts';
 import { LimitedQueue } from '../../src/async/limited-queue.ts';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import type { Deployment } from '../../test/rig/deployment.ts';
 import { removeInstanceGroups } from '../../test/rig/instance-processes.ts';
 import type { TendrilProcess } from '../../test/rig/tendril-process.ts';

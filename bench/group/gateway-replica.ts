@@ -6,8 +6,8 @@
  * forwards the request to it.
  */
 import { must } from '../../src/core/base/assert.ts';
-import type { Leadership } from '../../src/core/model/leadership.ts';
-import type { RaftLog } from '../../src/drivers/raft-log.ts';
+import type { Leadership } from '../../src/core/model/messages/leadership.ts';
+import type { RaftLog } from '../../src/drivers/replica/raft-log.ts';
 import type { LogEntry } from '../../src/ports/log.ts';
 import { monotonicMs } from '../monotonic-clock.ts';
 import { PutClient } from '../put/put-client.ts';

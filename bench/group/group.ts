@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { ChildIdentity } from '../../src/adapters/tls/dial.ts';
 import { must } from '../../src/core/base/assert.ts';
 import type { Membership } from '../../src/core/raft/membership.ts';
-import type { RaftLog } from '../../src/drivers/raft-log.ts';
+import type { RaftLog } from '../../src/drivers/replica/raft-log.ts';
 import { Certificates } from '../../test/rig/certificates.ts';
 import { freePort } from '../../test/rig/free-port.ts';
 import { until } from '../../test/rig/until.ts';

@@ -13,8 +13,8 @@ import {
 import { Prng } from '../../src/core/base/prng.ts';
 import type { RaftInit } from '../../src/core/raft/contract.ts';
 import type { Membership, ReplicaId } from '../../src/core/raft/membership.ts';
-import { RaftLog } from '../../src/drivers/raft-log.ts';
-import type { RaftLogComponents } from '../../src/drivers/raft-log-components.ts';
+import { RaftLog } from '../../src/drivers/replica/raft-log.ts';
+import type { RaftLogComponents } from '../../src/drivers/replica/raft-log-components.ts';
 
 export interface ReplicaLogConfig {
   readonly id: ReplicaId;

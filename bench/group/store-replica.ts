@@ -3,9 +3,9 @@
  * with etcd.
  */
 import { must } from '../../src/core/base/assert.ts';
-import { limits } from '../../src/core/base/limits.ts';
-import type { Leadership } from '../../src/core/model/leadership.ts';
-import type { RaftLog } from '../../src/drivers/raft-log.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
+import type { Leadership } from '../../src/core/model/messages/leadership.ts';
+import type { RaftLog } from '../../src/drivers/replica/raft-log.ts';
 import { decodePut, encodePut, type Put } from '../put/put-message.ts';
 import { PutServer } from '../put/put-server.ts';
 import { serveParent } from '../subprocess/serve-parent.ts';

@@ -3,7 +3,7 @@
  * of the log, so the measured code stays the same.
  */
 import type { PeerMessage } from '../../src/core/raft/messages.ts';
-import type { RaftLogComponents } from '../../src/drivers/raft-log-components.ts';
+import type { RaftLogComponents } from '../../src/drivers/replica/raft-log-components.ts';
 import type { PeerLink } from '../../src/ports/peer-link.ts';
 import type { RaftStorage } from '../../src/ports/raft-storage.ts';
 import { monotonicMs } from '../monotonic-clock.ts';

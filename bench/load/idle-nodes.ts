@@ -10,7 +10,7 @@ import { joinParent } from '../../src/adapters/tls/join-client.ts';
 import { Addresses } from '../../src/core/base/addresses.ts';
 import { Prng } from '../../src/core/base/prng.ts';
 import { summaryOfNode } from '../../src/core/capacity/summaries.ts';
-import type { DesiredMessage } from '../../src/core/model/messages.ts';
+import type { DesiredMessage } from '../../src/core/model/messages/messages.ts';
 import { type ChildStatus, UplinkSession } from '../../src/core/uplink/uplink-session.ts';
 import { serveParent } from '../subprocess/serve-parent.ts';
 

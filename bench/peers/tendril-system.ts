@@ -1,5 +1,5 @@
 /** Tendril with its default settings, with processes or with containers. */
-import { serviceSchema } from '../../src/core/model/service.ts';
+import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import { startDeployment } from '../../test/rig/deployment.ts';
 import { removeInstanceGroups } from '../../test/rig/instance-processes.ts';
 import { CLEARED_VARIABLES } from '../with-deployment.ts';

@@ -6,7 +6,7 @@ import {
   downMessageSchema,
   type UpMessage,
   upMessageSchema,
-} from '../../src/core/model/messages.ts';
+} from '../../src/core/model/messages/messages.ts';
 
 export const LEVEL_NAMES = ['root', 'region', 'cluster'] as const;
 export type LevelName = (typeof LEVEL_NAMES)[number];

@@ -1,7 +1,7 @@
 /** Takes one tree through all scenarios, and measures each level. */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { READING_MS } from '../../src/core/model/node-use.ts';
+import { READING_MS } from '../../src/core/model/messages/node-use.ts';
 import { LEVEL_NAMES, type LevelName, type LevelTotals } from './level.ts';
 import { SCENARIOS, type ScenarioName, settle } from './scenarios.ts';
 import { type TreeShape, VirtualTree } from './virtual-tree.ts';

@@ -1,8 +1,8 @@
 /** What happens to the tree, in this order. Each scenario throws unless its outcome is right. */
 import { assert, must } from '../../src/core/base/assert.ts';
-import { serviceSpecSchema } from '../../src/core/model/service.ts';
-import { serviceView } from '../../src/core/orchestrator/service-views.ts';
-import { presentVersion } from '../../src/core/orchestrator/versions.ts';
+import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
+import { serviceView } from '../../src/services/reconcile/core/service-views.ts';
+import { presentVersion } from '../../src/services/rollouts/core/versions.ts';
 import type { VirtualTree } from './virtual-tree.ts';
 
 const SERVICE = 'shop';

@@ -6,11 +6,11 @@ import { assert } from '../../src/core/base/assert.ts';
 import type { Prng } from '../../src/core/base/prng.ts';
 import { summaryOfNode } from '../../src/core/capacity/summaries.ts';
 import { requirementOf, subtract } from '../../src/core/capacity/vectors.ts';
-import type { InstanceReport, SentAssignment } from '../../src/core/model/messages.ts';
-import { type NodeUse, READING_MS } from '../../src/core/model/node-use.ts';
-import type { ChildReadings } from '../../src/core/model/readings.ts';
-import type { Position } from '../../src/core/model/service.ts';
-import type { ResourceVector, Summary } from '../../src/core/model/summary.ts';
+import type { InstanceReport, SentAssignment } from '../../src/core/model/messages/messages.ts';
+import { type NodeUse, READING_MS } from '../../src/core/model/messages/node-use.ts';
+import type { ChildReadings } from '../../src/core/model/messages/readings.ts';
+import type { ResourceVector, Summary } from '../../src/core/model/messages/summary.ts';
+import type { Position } from '../../src/core/model/spec/service.ts';
 import {
   type ChildStatus,
   type DesiredUpdate,

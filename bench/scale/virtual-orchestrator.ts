@@ -1,8 +1,8 @@
 /** The real core of an orchestrator on virtual time. Its log commits once in each tick. */
 import { assert, must } from '../../src/core/base/assert.ts';
-import { ALONE } from '../../src/core/model/leadership.ts';
-import type { ChildKind } from '../../src/core/model/membership.ts';
-import type { UpMessage } from '../../src/core/model/messages.ts';
+import { ALONE } from '../../src/core/model/messages/leadership.ts';
+import type { ChildKind } from '../../src/core/model/messages/membership.ts';
+import type { UpMessage } from '../../src/core/model/messages/messages.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
 import type {
   OrchestratorEffect,

@@ -1,7 +1,7 @@
 /** What an orchestrator goes through in `bench steps`. It ends as it began, without services. */
 import { assert } from '../../src/core/base/assert.ts';
-import { limits } from '../../src/core/base/limits.ts';
-import { serviceSpecSchema } from '../../src/core/model/service.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
+import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import type { TimedSite } from './timed-site.ts';
 
 export const INSTANCES_PER_NODE = 2;

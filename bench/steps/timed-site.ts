@@ -4,8 +4,12 @@
  */
 import { assert } from '../../src/core/base/assert.ts';
 import { Prng } from '../../src/core/base/prng.ts';
-import type { DesiredMessage, InstanceReport, Report } from '../../src/core/model/messages.ts';
-import { READING_MS } from '../../src/core/model/node-use.ts';
+import type {
+  DesiredMessage,
+  InstanceReport,
+  Report,
+} from '../../src/core/model/messages/messages.ts';
+import { READING_MS } from '../../src/core/model/messages/node-use.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
 import type {
   OrchestratorEffect,

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createProcessRuntime } from '../../src/adapters/native/process.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
-import { serviceSpecSchema } from '../../src/core/model/service.ts';
+import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import type { Deployment } from '../../test/rig/deployment.ts';
 import { timeOf } from '../bench.ts';
 

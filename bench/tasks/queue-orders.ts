@@ -3,9 +3,9 @@
  * runs one at a time.
  */
 import { assert } from '../../src/core/base/assert.ts';
-import { taskSpecSchema, workOf } from '../../src/core/model/task.ts';
 import { TestOrchestrator } from '../../src/core/orchestrator/testing/site.ts';
-import type { QueueOrder } from '../../src/core/tasks/orders.ts';
+import type { QueueOrder } from '../../src/features/tasks/core/orders.ts';
+import { taskSpecSchema, workOf } from '../../src/features/tasks/core/task.ts';
 
 const SHORT_TASKS = 50;
 const LONG_MS = 100_000;

@@ -2,7 +2,7 @@
  * Tasks through the queue of an orchestrator with three voters, without processes: 100 simulated
  * nodes return a result as soon as they lease a task. A task counts when its result is recorded.
  */
-import { taskSpecSchema, workOf } from '../../src/core/model/task.ts';
+import { taskSpecSchema, workOf } from '../../src/features/tasks/core/task.ts';
 import { CoreDriver, type CoreTimes } from '../core-driver.ts';
 import { withVoters } from '../group/with-voters.ts';
 

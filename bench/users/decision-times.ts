@@ -5,7 +5,7 @@
  */
 import { must } from '../../src/core/base/assert.ts';
 import { networkOf } from '../../src/core/base/networks.ts';
-import type { EventView } from '../../src/core/model/views.ts';
+import type { EventView } from '../../src/core/model/views/views.ts';
 import type { LogLine } from '../../test/rig/tendril-process.ts';
 import { type Experiment, ROOT } from './experiment.ts';
 

@@ -4,7 +4,7 @@
  * of the thesis are lost, so its text and the numbers of machines decide which switches have one.
  */
 import type { Random } from '../../src/core/base/prng.ts';
-import type { Position } from '../../src/core/model/service.ts';
+import type { Position } from '../../src/core/model/spec/service.ts';
 import type { PlacedHost } from './experiment.ts';
 
 export interface SwitchTree {

@@ -22,7 +22,7 @@ const TIERS = [
   { prefix: 'src/adapters/tmpfs/', tier: 'main' },
   { prefix: 'src/adapters/versions/', tier: 'main' },
   // Single files: one creates device files, and the other needs Python.
-  { prefix: 'src/drivers/node-devices.test.ts', tier: 'main' },
+  { prefix: 'src/drivers/agent/node-devices.test.ts', tier: 'main' },
   { prefix: 'src/cli/api/transport.test.ts', tier: 'main' },
   { prefix: 'src/', tier: 'fast' },
   { prefix: 'web/', tier: 'fast' },

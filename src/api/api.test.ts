@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { DecisionRecord } from '../core/model/decisions.ts';
 import { ERRORS } from '../core/model/errors.ts';
-import { REPLICAS_HEADER } from '../core/model/leadership.ts';
+import { REPLICAS_HEADER } from '../core/model/messages/leadership.ts';
 import { validate } from '../core/model/validation.ts';
+import type { DecisionRecord } from '../core/model/views/decisions.ts';
 import {
   applyAnswerSchema,
   errorBodySchema,

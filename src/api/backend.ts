@@ -1,25 +1,22 @@
 /**
- * The orchestrator as the API sees it, implemented by src/drivers/orchestrator-backend.ts. Reads
- * are answered from memory. Writes resolve when they are committed.
+ * The orchestrator as the API sees it, implemented by
+ * src/drivers/orchestrator/orchestrator-backend.ts. Reads are answered from memory. Writes resolve
+ * when they are committed.
  */
 
 import type { Duplex, Readable } from 'node:stream';
 import type { Identity, Principal, Scope } from '../core/access/principal.ts';
 import type { Result } from '../core/base/result.ts';
-import type { PoolNode } from '../core/formation/pool.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
-import type { AuditFilter, AuditRecord, AuditVerdict, Sender } from '../core/model/audit.ts';
-import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
-import type { LongList } from '../core/model/long-list.ts';
-import type { NodeUsageView } from '../core/model/node-use.ts';
+import type { NodeUsageView } from '../core/model/messages/node-use.ts';
 import type { ObjectView } from '../core/model/object.ts';
-import type { OperationView } from '../core/model/operation.ts';
 import type { RateLimit } from '../core/model/quota.ts';
-import type { ReadingSubject, ReadingsView } from '../core/model/readings-view.ts';
-import type { RebalancePlan, RebalanceRequest } from '../core/model/rebalance.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
-import type { RunSelection, RunView } from '../core/model/run-view.ts';
-import type { ServiceDirectory, ServiceUsersView } from '../core/model/self-organising.ts';
+import type { ServiceDirectory, ServiceUsersView } from '../core/model/spec/self-organising.ts';
+import type { ChainVerdict, DecisionRecord } from '../core/model/views/decisions.ts';
+import type { LongList } from '../core/model/views/long-list.ts';
+import type { ReadingSubject, ReadingsView } from '../core/model/views/readings-view.ts';
+import type { RebalancePlan, RebalanceRequest } from '../core/model/views/rebalance.ts';
 import type {
   ChildView,
   ChosenInstance,
@@ -32,7 +29,16 @@ import type {
   VersionView,
   ViewChange,
   VolumeView,
-} from '../core/model/views.ts';
+} from '../core/model/views/views.ts';
+import type {
+  AuditFilter,
+  AuditRecord,
+  AuditVerdict,
+  Sender,
+} from '../features/audit/core/schema.ts';
+import type { OperationView } from '../features/micro-clouds/core/operation.ts';
+import type { PoolNode } from '../features/micro-clouds/core/pool.ts';
+import type { RunSelection, RunView } from '../features/tasks/core/run-view.ts';
 import type { LogQuery } from '../ports/runtime.ts';
 
 /** Running instances by what would happen to them. */

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, describe, expect, test } from 'vitest';
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 import {
   type ApiRig,

@@ -4,7 +4,7 @@
  */
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import type { Duplex, Readable } from 'node:stream';
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 
 /** Resolves to a connection with the child. Rejects with a CodedError. */

@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { VirtualClock } from '../adapters/memory/clock.ts';
 import { summaryOfNode } from '../core/capacity/summaries.ts';
-import { poolNode } from '../core/formation/pool.ts';
+import { poolNode } from '../features/micro-clouds/core/pool.ts';
 import { callChild } from './child-api.ts';
 import {
   type ApiRig,

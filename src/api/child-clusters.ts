@@ -4,12 +4,12 @@
  */
 
 import type * as z from 'zod/mini';
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { isConnected } from '../core/model/child-state.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError, type ErrorDetail, withoutTitle } from '../core/model/errors.ts';
 import { validate } from '../core/model/validation.ts';
-import type { ChildView } from '../core/model/views.ts';
+import type { ChildView } from '../core/model/views/views.ts';
 import { viewsOf } from './access/listings.ts';
 import type { UserBackend } from './access/user-backend.ts';
 import { readAnswer } from './child-api.ts';

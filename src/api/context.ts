@@ -13,13 +13,9 @@ import type { ZodTypeProvider } from 'fastify-type-provider-zod';
 import type { Permission } from '../core/access/permissions.ts';
 import type { Principal } from '../core/access/principal.ts';
 import type { ProgramObjects } from '../core/access/program-objects.ts';
-import type { FairQueue } from '../core/base/fair-queue.ts';
-import type { limits } from '../core/base/limits.ts';
-import type { BlobReference, BlobSender, FolderFile } from '../core/model/artifact.ts';
-import type { Sender } from '../core/model/audit.ts';
-import type { DebugOrder } from '../core/model/debug.ts';
+import type { FairQueue } from '../core/base/collections/fair-queue.ts';
+import type { limits } from '../core/base/limits/limits.ts';
 import type { ErrorCode } from '../core/model/errors.ts';
-import type { Formation, FormationProblem, FoundRequest } from '../core/model/formation.ts';
 import type {
   Endorsement,
   IssuedCertificates,
@@ -27,16 +23,24 @@ import type {
   RenewResponse,
   ReplicaJoinResponse,
   SealedSecrets,
-} from '../core/model/join.ts';
-import type { ChildPeer } from '../core/model/membership.ts';
+} from '../core/model/messages/join.ts';
+import type { ChildPeer } from '../core/model/messages/membership.ts';
 import type { ObjectView } from '../core/model/object.ts';
 import type { OidcClient } from '../core/model/oidc.ts';
-import type { GroupView, ReplicaPeer } from '../core/model/replicas.ts';
 import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
-import type { UpgradeOrder, UpgradeReport } from '../core/model/upgrade.ts';
+import type { BlobReference, BlobSender, FolderFile } from '../core/model/spec/artifact.ts';
 import { validate } from '../core/model/validation.ts';
+import type { GroupView, ReplicaPeer } from '../core/model/views/replicas.ts';
+import type { BlobAccess } from '../features/artifacts/api/blob-access.ts';
+import type { Sender } from '../features/audit/core/schema.ts';
+import type { DebugOrder } from '../features/debug/core/schema.ts';
+import type {
+  Formation,
+  FormationProblem,
+  FoundRequest,
+} from '../features/micro-clouds/core/formation.ts';
+import type { UpgradeOrder, UpgradeReport } from '../features/upgrades/core/schema.ts';
 import type { Clock } from '../ports/clock.ts';
-import type { BlobAccess } from './access/blob-access.ts';
 import type { UserBackend } from './access/user-backend.ts';
 import type { Backend } from './backend.ts';
 import { invalid, refusalError } from './errors.ts';
@@ -61,7 +65,9 @@ declare module 'fastify' {
   }
 }
 
-/** Accepts new children and renews their certificates (src/drivers/join-handler.ts). */
+/**
+ * Accepts new children and renews their certificates (src/drivers/orchestrator/join-handler.ts).
+ */
 export interface JoinService {
   readonly caPem: string;
   /** The owner of the client's certificate; null: the client showed none. */
@@ -72,7 +78,9 @@ export interface JoinService {
   renew(peer: ChildPeer, body: unknown): Promise<RenewResponse>;
 }
 
-/** Answers free nodes of this orchestrator (src/drivers/formation-handler.ts). */
+/**
+ * Answers free nodes of this orchestrator (src/features/micro-clouds/node/formation-handler.ts).
+ */
 export interface FormationService {
   /** Null: the node is free. Throws `not_a_member`. */
   formationOf(peer: ChildPeer): Formation | null;
@@ -83,8 +91,8 @@ export interface FormationService {
 }
 
 /**
- * The replicas of this orchestrator (src/drivers/replica-join-handler.ts). All methods fail with a
- * CodedError.
+ * The replicas of this orchestrator (src/drivers/replica/replica-join-handler.ts). All methods fail
+ * with a CodedError.
  */
 export interface ReplicaGroup {
   view(): GroupView;
@@ -98,7 +106,10 @@ export interface ReplicaGroup {
   move(peer: ReplicaPeer, body: unknown): Promise<void>;
 }
 
-/** The blobs of artifacts (src/server/artifact-service.ts). All methods fail with a CodedError. */
+/**
+ * The blobs of artifacts (src/features/artifacts/node/artifact-service.ts). All methods fail with a
+ * CodedError.
+ */
 export interface BlobService {
   /** Throws `not_a_member` if the child was removed. */
   checkChild(peer: ChildPeer): void;
@@ -128,7 +139,7 @@ export interface BlobService {
   readonly childReads: ChildReadRules;
 }
 
-/** What a child may read (src/server/child-reads.ts). */
+/** What a child may read (src/features/artifacts/node/child-reads.ts). */
 export interface ChildReadRules {
   /** Whether the child may read the object. If so, it may also download its contents. */
   allowObject(child: string, object: ObjectView): boolean;
@@ -136,7 +147,7 @@ export interface ChildReadRules {
   mayRead(child: string, sha256: string): Promise<boolean>;
 }
 
-/** Upgrades (src/server/upgrade-service.ts). All methods fail with a CodedError. */
+/** Upgrades (src/features/upgrades/node/upgrade-service.ts). All methods fail with a CodedError. */
 export interface UpgradeRouter {
   /** To a node or a replica of this orchestrator. */
   send(node: string, order: UpgradeOrder, sender: Sender | undefined): Promise<UpgradeReport>;

@@ -6,7 +6,7 @@
  * an event `error` if more than `watchBacklog` events wait, or if two heartbeats were not read.
  */
 import type { FastifyReply } from 'fastify';
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { RouteContext } from './context.ts';

@@ -11,7 +11,7 @@ import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import * as z from 'zod/mini';
 import { boundedString } from '../core/base/length-checks.ts';
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import type { Listing } from './access/listings.ts';
 import type { RouteContext } from './context.ts';
 import { integerText } from './schemas.ts';

@@ -1,7 +1,7 @@
 /** Shared by the routes for children and for replicas. */
 import type { FastifyRequest } from 'fastify';
 import { CodedError, type ErrorCode } from '../core/model/errors.ts';
-import { FORWARDED_HEADER } from '../core/model/leadership.ts';
+import { FORWARDED_HEADER } from '../core/model/messages/leadership.ts';
 
 /** The errors of a request to join with a token. */
 export const JOIN_ERRORS: readonly ErrorCode[] = [

@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers';
 import type { FastifyRequest } from 'fastify';
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../adapters/memory/clock.ts';
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { limitBody } from './request-body.ts';
 
 const request = { headers: {} } as FastifyRequest;

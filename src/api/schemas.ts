@@ -1,6 +1,6 @@
 /**
- * Schemas of requests and answers, in addition to the views in core/model/views.ts. The OpenAPI
- * document and the types of the command line come from them.
+ * Schemas of requests and answers, in addition to the views in core/model/views/views.ts. The
+ * OpenAPI document and the types of the command line come from them.
  *
  * Bodies are checked strictly, so that a misspelt field is reported. Lists are `{items: [...]}`, so
  * that other fields can be added later.
@@ -8,15 +8,13 @@
 import * as z from 'zod/mini';
 import { ID_PATTERN, ID_SOURCE, NAME_HINT, NAME_PATTERN } from '../core/base/ids.ts';
 import { boundedString, maxItems } from '../core/base/length-checks.ts';
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { FULL_NAME_SOURCE, NAMESPACE_SOURCE } from '../core/base/namespaces.ts';
 import { addressBytes } from '../core/base/networks.ts';
-import { checkSelect } from '../core/formation/selector-schema.ts';
 import { KINDS } from '../core/kinds/registry.ts';
-import { blobReferenceSchema, hashSchema } from '../core/model/artifact.ts';
-import { connectionViewSchema } from '../core/model/connections.ts';
-import { chainVerdictSchema, decisionRecordSchema } from '../core/model/decisions.ts';
 import { ERRORS, type ErrorCode } from '../core/model/errors.ts';
+import { labelChangesSchema, labelsSchema } from '../core/model/labels.ts';
+import { connectionViewSchema } from '../core/model/messages/connections.ts';
 import {
   caResponseSchema,
   issuedCertificatesSchema,
@@ -27,21 +25,23 @@ import {
   replicaJoinRequestSchema,
   replicaJoinResponseSchema,
   sealedSchema,
-} from '../core/model/join.ts';
-import { labelChangesSchema, labelsSchema } from '../core/model/labels.ts';
+} from '../core/model/messages/join.ts';
+import { nodeUsageViewSchema } from '../core/model/messages/node-use.ts';
 import { fullNameSchema } from '../core/model/names.ts';
-import { nodeUsageViewSchema } from '../core/model/node-use.ts';
 import { keyPatternSchema, objectKeySchema, objectValueSchema } from '../core/model/object.ts';
-import { groupViewSchema, REPLICA_ROLES } from '../core/model/replicas.ts';
-import { serviceDirectorySchema } from '../core/model/self-organising.ts';
+import { checkSelect } from '../core/model/selector-schema.ts';
+import { blobReferenceSchema, hashSchema } from '../core/model/spec/artifact.ts';
+import { serviceDirectorySchema } from '../core/model/spec/self-organising.ts';
 import {
   nameSchema,
   positionSchema,
   serviceSchema,
   serviceSpecSchema,
-} from '../core/model/service.ts';
-import { checkProgram, taskSpecSchema } from '../core/model/task.ts';
+} from '../core/model/spec/service.ts';
+import { VOLUME_PATTERN } from '../core/model/spec/volume.ts';
 import { createdTokenSchema } from '../core/model/token-schemas.ts';
+import { chainVerdictSchema, decisionRecordSchema } from '../core/model/views/decisions.ts';
+import { groupViewSchema, REPLICA_ROLES } from '../core/model/views/replicas.ts';
 import {
   childViewSchema,
   chosenInstanceSchema,
@@ -53,8 +53,8 @@ import {
   tokenViewSchema,
   versionViewSchema,
   volumeViewSchema,
-} from '../core/model/views.ts';
-import { VOLUME_PATTERN } from '../core/model/volume.ts';
+} from '../core/model/views/views.ts';
+import { checkProgram, taskSpecSchema } from '../features/tasks/core/task.ts';
 
 export function list<T extends z.core.$ZodType>(item: T) {
   return z.strictObject({ items: z.array(item) });

@@ -1,9 +1,9 @@
 /** The sender of a request, for the audit trail. */
 import type { FastifyRequest } from 'fastify';
 import { parseJson } from '../core/base/parse-json.ts';
-import { type Sender, senderSchema } from '../core/model/audit.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { parseToken } from '../core/model/token.ts';
+import { type Sender, senderSchema } from '../features/audit/core/schema.ts';
 import { bearerToken } from './access/authentication.ts';
 import type { ApiComponents } from './context.ts';
 

@@ -8,9 +8,9 @@ import { joinParent, renewAtParent } from '../adapters/tls/join-client.ts';
 import { peerOf, SecureServer } from '../adapters/tls/secure-server.ts';
 import { hashSecret, makeToken } from '../adapters/tls/token-secret.ts';
 import { ok, refused } from '../core/base/result.ts';
-import type { ChildRecord, TokenRecord } from '../core/model/membership.ts';
-import { admit } from '../core/orchestrator/admission.ts';
-import { JoinHandler } from '../drivers/join-handler.ts';
+import type { ChildRecord, TokenRecord } from '../core/model/messages/membership.ts';
+import { admit } from '../core/orchestrator/children/admission.ts';
+import { JoinHandler } from '../drivers/orchestrator/join-handler.ts';
 import { type ApiRig, readText, startApi } from './testing/api-rig.ts';
 import { ADMIN } from './testing/memory-backend.ts';
 

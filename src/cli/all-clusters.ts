@@ -5,7 +5,7 @@
 
 import { isConnected } from '../core/model/child-state.ts';
 import { CodedError } from '../core/model/errors.ts';
-import type { ChildView } from '../core/model/views.ts';
+import type { ChildView } from '../core/model/views/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
 import { unlessForbidden } from './api/unless-forbidden.ts';

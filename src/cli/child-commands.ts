@@ -1,6 +1,6 @@
 /** The commands that `tendril node` and `tendril cluster` share. */
 import { type Command, InvalidArgumentError } from 'commander';
-import type { ChildKind } from '../core/model/membership.ts';
+import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
 import { type GetFlags, show } from './commands/get.ts';

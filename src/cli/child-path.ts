@@ -3,8 +3,8 @@
  * on this path may have declared instances that run there, and only the last one has its events.
  */
 
-import type { ChildKind } from '../core/model/membership.ts';
-import type { EventView, InstanceView } from '../core/model/views.ts';
+import type { ChildKind } from '../core/model/messages/membership.ts';
+import type { EventView, InstanceView } from '../core/model/views/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
 import { unlessForbidden } from './api/unless-forbidden.ts';

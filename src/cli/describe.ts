@@ -1,15 +1,16 @@
 /** Formats the output of `tendril describe`. */
 
 import { formatLabels, type ResourceKind } from '../core/kinds/kind.ts';
-import type { DeviceReport } from '../core/model/devices.ts';
 import { CodedError } from '../core/model/errors.ts';
-import type { ChildKind } from '../core/model/membership.ts';
-import type { NodeUsageView } from '../core/model/node-use.ts';
-import type { Summary } from '../core/model/summary.ts';
-import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/views.ts';
+import type { ChildKind } from '../core/model/messages/membership.ts';
+import type { NodeUsageView } from '../core/model/messages/node-use.ts';
+import type { Summary } from '../core/model/messages/summary.ts';
+import type { DeviceReport } from '../core/model/spec/devices.ts';
+import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/views/views.ts';
+import { connectionTable, openPortTable } from '../services/connections/cli/connection-table.ts';
+import { userSections } from '../services/self-organising/cli/user-sections.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { readAlongPath } from './child-path.ts';
-import { connectionTable, openPortTable } from './connection-table.ts';
 import { formatUsage } from './node-usage.ts';
 import { formatAge, formatTime } from './output/age.ts';
 import { readableBytes, readableCpu, readablePercent } from './output/amounts.ts';
@@ -27,7 +28,6 @@ import { toneOf } from './output/painter.ts';
 import { formatTable } from './output/table.ts';
 import { printable } from './shell.ts';
 import { isOfService } from './texts/services.ts';
-import { userSections } from './user-sections.ts';
 import { writtenSpec, writtenSpecOf } from './written-service.ts';
 
 const EVENTS_SHOWN = 10;

@@ -7,7 +7,7 @@ import { nearest } from '../core/base/nearest.ts';
 import type { ResourceKind } from '../core/kinds/kind.ts';
 import { kindNamed, KINDS as RESOURCE_KINDS } from '../core/kinds/registry.ts';
 import { CodedError } from '../core/model/errors.ts';
-import { kindElsewhere } from './elsewhere.ts';
+import { kindElsewhere } from './foreign-commands.ts';
 
 /** All kinds that `tendril get` lists: the kinds of resources first. */
 export const KINDS: readonly string[] = [

@@ -3,7 +3,7 @@
  * that was replaced, or a typing error.
  */
 
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { namespaceOf, shortName } from '../core/base/namespaces.ts';
 import { nearest } from '../core/base/nearest.ts';
 import { CodedError } from '../core/model/errors.ts';

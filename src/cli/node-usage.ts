@@ -4,7 +4,7 @@ import {
   READING_MS,
   USED_RESOURCES,
   type UseFigures,
-} from '../core/model/node-use.ts';
+} from '../core/model/messages/node-use.ts';
 import { formatAge } from './output/age.ts';
 import { formatTable } from './output/table.ts';
 

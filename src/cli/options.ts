@@ -1,7 +1,7 @@
 /** Flags and help texts that several commands share. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseDurationMs } from '../core/base/duration.ts';
-import { parseSelector, type Selector } from '../core/formation/selector.ts';
+import { parseSelector, type Selector } from '../core/model/selector.ts';
 
 export function durationOption(text: string): number {
   const ms = parseDurationMs(text);

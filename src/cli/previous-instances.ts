@@ -1,6 +1,6 @@
 /** Finds the instances whose output `logs --previous` shows. */
-import { limits } from '../core/base/limits.ts';
-import type { InstanceView } from '../core/model/views.ts';
+import { limits } from '../core/base/limits/limits.ts';
+import type { InstanceView } from '../core/model/views/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { HintedError } from './hinted-error.ts';
 

@@ -6,8 +6,8 @@ import { Command, CommanderError, InvalidArgumentError, Option } from 'commander
 import { nearest } from '../core/base/nearest.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { COMMANDS, type CommandEntry, GROUPS, HELP_GROUP } from './command-list.ts';
-import { commandElsewhere, nearCommandElsewhere, optionElsewhere } from './elsewhere.ts';
 import { EXIT_CODES, Exit, exitCodeOf } from './exit-codes.ts';
+import { commandElsewhere, nearCommandElsewhere, optionElsewhere } from './foreign-commands.ts';
 import { durationOption } from './options.ts';
 import { reportError } from './report-error.ts';
 import type { Shell } from './shell.ts';

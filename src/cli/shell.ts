@@ -3,7 +3,7 @@
  * program with their own.
  */
 import type { Readable, Writable } from 'node:stream';
-import type { ChainVerdict, DecisionRecord } from '../core/model/decisions.ts';
+import type { ChainVerdict, DecisionRecord } from '../core/model/views/decisions.ts';
 
 /** A stream that may be a terminal. */
 export type Output = Writable & {

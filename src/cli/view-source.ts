@@ -3,14 +3,11 @@
 import { scopeOfEvent, scopeOfVolume } from '../core/access/scopes.ts';
 import { must } from '../core/base/assert.ts';
 import { namespaceOf, namespaceOfId } from '../core/base/namespaces.ts';
-import { labelsOfNode } from '../core/formation/pool.ts';
 import type { ResourceKind } from '../core/kinds/kind.ts';
 import { KINDS } from '../core/kinds/registry.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { Labels } from '../core/model/labels.ts';
-import type { OperationView } from '../core/model/operation.ts';
-import type { ReplicaView } from '../core/model/replicas.ts';
-import type { RunView } from '../core/model/run-view.ts';
+import type { ReplicaView } from '../core/model/views/replicas.ts';
 import type {
   ChildView,
   EventView,
@@ -19,7 +16,10 @@ import type {
   TokenView,
   ViewChange,
   VolumeView,
-} from '../core/model/views.ts';
+} from '../core/model/views/views.ts';
+import type { OperationView } from '../features/micro-clouds/core/operation.ts';
+import { labelsOfNode } from '../features/micro-clouds/core/pool.ts';
+import type { RunView } from '../features/tasks/core/run-view.ts';
 import type { ApiClient } from './api/api-client.ts';
 import type { KindName } from './kinds.ts';
 import { namesOfKind } from './namespaces.ts';

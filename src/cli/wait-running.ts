@@ -5,7 +5,7 @@
 
 import { fullName, namespaceOf } from '../core/base/namespaces.ts';
 import { CodedError, type ErrorDetail } from '../core/model/errors.ts';
-import type { InstanceView, ServiceView } from '../core/model/views.ts';
+import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { follow } from './api/follow.ts';
 import { HintedError } from './hinted-error.ts';

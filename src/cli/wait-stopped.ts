@@ -2,8 +2,8 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { isConnected } from '../core/model/child-state.ts';
-import type { ChildKind } from '../core/model/membership.ts';
-import type { ChildView, InstanceView, ServiceView } from '../core/model/views.ts';
+import type { ChildKind } from '../core/model/messages/membership.ts';
+import type { ChildView, InstanceView, ServiceView } from '../core/model/views/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { followFor } from './api/follow.ts';
 import { unlessForbidden } from './api/unless-forbidden.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type ServiceManifest, serviceSchema } from '../core/model/service.ts';
-import { topologySpecSchema } from '../core/model/topology.ts';
+import { type ServiceManifest, serviceSchema } from '../core/model/spec/service.ts';
+import { topologySpecSchema } from '../features/micro-clouds/core/topology.ts';
 import { writtenResource } from './written-service.ts';
 
 function roundTrip(manifest: ServiceManifest) {

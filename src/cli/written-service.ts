@@ -13,8 +13,8 @@ import {
 import { formatBytes, formatCores, parseBytes, parseCores } from '../core/base/quantity.ts';
 import type { NamespaceSpec } from '../core/kinds/namespace/schema.ts';
 import { REFERENCE_FIELDS } from '../core/kinds/references.ts';
-import { API_VERSION, type ServiceSpec } from '../core/model/service.ts';
-import type { TopologySpec } from '../core/model/topology.ts';
+import { API_VERSION, type ServiceSpec } from '../core/model/spec/service.ts';
+import type { TopologySpec } from '../features/micro-clouds/core/topology.ts';
 
 export interface ManifestService {
   readonly labels: Readonly<Record<string, string>>;

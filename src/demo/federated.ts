@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ApiClient } from '../cli/api/api-client.ts';
-import { taskKind } from '../core/kinds/task/kind.ts';
-import type { TaskView } from '../core/kinds/task/schema.ts';
-import type { RunView } from '../core/model/run-view.ts';
+import { taskKind } from '../features/tasks/core/kinds/task/kind.ts';
+import type { TaskView } from '../features/tasks/core/kinds/task/schema.ts';
+import type { RunView } from '../features/tasks/core/run-view.ts';
 import { type Edge, environmentOf } from './edge.ts';
 import { BIN_DIRECTORY, EXAMPLES_DIRECTORY } from './plan.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { painter } from '../cli/output/painter.ts';
-import type { ChildView, InstanceView } from '../core/model/views.ts';
+import type { ChildView, InstanceView } from '../core/model/views/views.ts';
 import { drawFrame, type Scene } from './frame.ts';
 
 const child = (name: string, kind: 'node' | 'cluster'): ChildView => ({

@@ -2,7 +2,7 @@
 import { formatAge } from '../cli/output/age.ts';
 import { type Painter, toneOf } from '../cli/output/painter.ts';
 import { printable } from '../cli/shell.ts';
-import type { ChildView, EventView, InstanceView } from '../core/model/views.ts';
+import type { ChildView, EventView, InstanceView } from '../core/model/views/views.ts';
 
 export interface Scene {
   readonly url: string;

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { DashboardProxy } from '../cli/dashboard/dashboard-proxy.ts';
 import type { Painter } from '../cli/output/painter.ts';
 import { printable } from '../cli/shell.ts';
-import type { ChildView, EventView, InstanceView } from '../core/model/views.ts';
+import type { ChildView, EventView, InstanceView } from '../core/model/views/views.ts';
 import { dataDirectoryOf, type Edge } from './edge.ts';
 import { drawFrame, hintsOf, type Scene, type Size } from './frame.ts';
 import { ROOT } from './plan.ts';

@@ -1,6 +1,6 @@
 /** `--once`: waits until a service answers, kills a node, and waits for the replacement. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { InstanceView } from '../core/model/views.ts';
+import type { InstanceView } from '../core/model/views/views.ts';
 import { dataDirectoryOf, type Edge } from './edge.ts';
 import { killNode } from './processes.ts';
 import { ask, untilAnswers, untilRunning } from './services.ts';

@@ -6,10 +6,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Cgroups, cgroupMembers, removeCgroups } from '../adapters/native/cgroup.ts';
 import { NATIVE_RUNTIMES } from '../adapters/native/launcher.ts';
-import { findProcesses, signalProcess } from '../adapters/native/proc.ts';
-import { claimedIds, releaseId } from '../adapters/native/service-user.ts';
+import { Cgroups, cgroupMembers, removeCgroups } from '../adapters/native/linux/cgroup.ts';
+import { findProcesses, signalProcess } from '../adapters/native/linux/proc.ts';
+import { claimedIds, releaseId } from '../adapters/native/linux/service-user.ts';
 import { CodedError } from '../core/model/errors.ts';
 
 const GONE_BOUND_MS = 10_000;
@@ -70,8 +70,8 @@ async function killInstances(dataDirectory: string): Promise<void> {
 }
 
 async function removeContainers(uid: string): Promise<void> {
-  const { engineSocketPath } = await import('../adapters/docker/engine-socket.ts');
-  const { EngineApi } = await import('../adapters/docker/engine-api.ts');
+  const { engineSocketPath } = await import('../adapters/docker/engine/engine-socket.ts');
+  const { EngineApi } = await import('../adapters/docker/engine/engine-api.ts');
   const { NODE_LABEL } = await import('../adapters/docker/container-config.ts');
   const socket = engineSocketPath(process.env.DOCKER_HOST);
   if (!socket.ok) return;

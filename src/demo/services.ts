@@ -5,9 +5,9 @@ import { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ApiClient } from '../cli/api/api-client.ts';
 import { readManifests } from '../cli/manifest/read-manifests.ts';
-import { runtimesOf } from '../core/model/runtime-names.ts';
-import { type ServiceResource, serviceSchema } from '../core/model/service.ts';
-import type { InstanceView, ServiceView } from '../core/model/views.ts';
+import { runtimesOf } from '../core/model/spec/runtime-names.ts';
+import { type ServiceResource, serviceSchema } from '../core/model/spec/service.ts';
+import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
 import { EXAMPLES, EXAMPLES_DIRECTORY, RUNTIME_NEEDS } from './plan.ts';
 
 const CHECK_MS = 20;

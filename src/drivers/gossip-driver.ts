@@ -2,7 +2,7 @@
  * Drives one member of the SWIM core: it passes on what arrives, and carries out the effects with
  * the network and the clock.
  */
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import type { Random } from '../core/base/prng.ts';
 import type { SwimEffect, SwimInput, Verdict } from '../core/swim/contract.ts';
 import { decodeSwimMessage, encodeSwimMessage } from '../core/swim/frames.ts';

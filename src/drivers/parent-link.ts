@@ -2,7 +2,7 @@
  * The child's end of the link with its parent, for nodes and clusters. It names each session, and
  * passes each message on by its type.
  */
-import type { DownMessage, UpMessage } from '../core/model/messages.ts';
+import type { DownMessage, UpMessage } from '../core/model/messages/messages.ts';
 import type { Uplink } from '../ports/uplink.ts';
 
 export interface ParentLinkComponents {

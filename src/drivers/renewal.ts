@@ -1,6 +1,6 @@
 /** Renews one certificate before it expires, and tries again after a failure. */
 import type { Random } from '../core/base/prng.ts';
-import { renewAtMs, renewRetryDelayMs, type Validity } from '../core/model/renewal.ts';
+import { renewAtMs, renewRetryDelayMs, type Validity } from '../core/model/messages/renewal.ts';
 import type { Clock } from '../ports/clock.ts';
 
 /** Timers do not notice when the clock is set, so the date is compared this often. */

@@ -10,12 +10,12 @@ import { systemClock } from '../adapters/system-clock/clock.ts';
 import { writeStoredAssignments } from '../core/agent/stored-assignments.ts';
 import { Prng } from '../core/base/prng.ts';
 import { ok } from '../core/base/result.ts';
-import type { Assignment } from '../core/model/messages.ts';
+import type { Assignment } from '../core/model/messages/messages.ts';
 import { silentLogger } from '../ports/logger.ts';
 import { withoutRules } from '../ports/network-rules.ts';
 import type { Runtime } from '../ports/runtime.ts';
-import { AgentDriver } from './agent-driver.ts';
-import type { AgentDriverComponents } from './agent-driver-components.ts';
+import { AgentDriver } from './agent/agent-driver.ts';
+import type { AgentDriverComponents } from './agent/agent-driver-components.ts';
 
 const nothing = (): undefined => undefined;
 

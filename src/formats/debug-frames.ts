@@ -4,15 +4,15 @@
  * length precedes it in four bytes.
  */
 import type { Writable } from 'node:stream';
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { parseJson } from '../core/base/parse-json.ts';
+import { CodedError, withoutTitle } from '../core/model/errors.ts';
 import {
   type DebugControl,
   type DebugOrder,
   debugControlSchema,
   debugOrderSchema,
-} from '../core/model/debug.ts';
-import { CodedError, withoutTitle } from '../core/model/errors.ts';
+} from '../features/debug/core/schema.ts';
 import { ChunkReader } from './chunk-reader.ts';
 
 /** By their numbers. An empty frame on the channel `input` ends the input. */

@@ -1,7 +1,7 @@
 /** What both ends of the WebSocket of a debug session do: flow control and heartbeats. */
 import { Readable } from 'node:stream';
 import type { WebSocket } from 'ws';
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 
 export const SOCKET_OPTIONS = {
   perMessageDeflate: false,

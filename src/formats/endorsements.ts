@@ -4,7 +4,7 @@
  * endorsements, one for each level, lead from the CA of the cluster to the CA in the token.
  */
 import { sign, verify, X509Certificate } from 'node:crypto';
-import type { Endorsement } from '../core/model/join.ts';
+import type { Endorsement } from '../core/model/messages/join.ts';
 import { isPinnedCa } from './pinned-ca.ts';
 
 /** `member`: the identity of the cluster at its parent. */

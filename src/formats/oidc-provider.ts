@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import * as z from 'zod/mini';
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { parseJson } from '../core/base/parse-json.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { providerUrlSchema } from '../core/model/oidc.ts';

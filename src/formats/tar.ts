@@ -1,5 +1,5 @@
 /** Tar archives: writes POSIX pax, and also reads the extensions of GNU tar. */
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { ChunkReader } from './chunk-reader.ts';
 

@@ -7,7 +7,7 @@
  *  Z2. What was written of an incomplete blob survives a restart of this program.
  *  Z7. Drafts with different names share no bytes, and only a reader that names a draft sees it.
  */
-import type { StoredBlob } from '../core/artifacts/make-room.ts';
+import type { StoredBlob } from '../features/artifacts/core/eviction.ts';
 
 /** An incomplete blob. Only one may be open for each hash and name. */
 export interface BlobDraft {

@@ -1,5 +1,5 @@
 /** Finds free ports on the node, for instances without a fixed host port. */
-import type { PortSpec } from '../core/model/service.ts';
+import type { PortSpec } from '../core/model/spec/service.ts';
 
 export interface HostPorts {
   /**

@@ -6,7 +6,7 @@
  *  U2. Only connections to the ports of the instance are reported.
  *  U3. A probe opens no connection and changes none.
  */
-import type { UserConnections, UserRoundTrip } from '../core/model/self-organising.ts';
+import type { UserConnections, UserRoundTrip } from '../core/model/spec/self-organising.ts';
 
 export type { UserConnections, UserRoundTrip };
 

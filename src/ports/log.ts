@@ -13,7 +13,7 @@
  *  L4. Callbacks never nest: a proposal that is made in a callback is delivered after it.
  *  L5. Without proposals, nothing is written to the disk.
  */
-import type { Leadership, ProposalFate } from '../core/model/leadership.ts';
+import type { Leadership, ProposalFate } from '../core/model/messages/leadership.ts';
 
 export interface LogEntry {
   /** Grows with each entry. Missing numbers belong to internal entries of the log. */

@@ -2,7 +2,7 @@
  * The rules of this machine's firewall for the instances of a node (ADR 0031, 0055). They stay
  * when this program ends.
  */
-import type { PortSpec } from '../core/model/service.ts';
+import type { PortSpec } from '../core/model/spec/service.ts';
 
 /**
  * Who connects: a process has a user id, a container an address. The address is null until the

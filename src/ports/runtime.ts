@@ -2,7 +2,8 @@
  * A runtime starts and stops instances on a node. docs/reference/runtimes.md lists the adapters.
  * The conformance suite is test/conformance/runtime.ts.
  *
- * Every adapter guarantees, except for what src/core/model/runtime-abilities.ts says it cannot do:
+ * Every adapter guarantees, except for what src/core/model/spec/runtime-abilities.ts says it cannot
+ * do:
  *  R1. `start` is idempotent: if an instance with this id runs already, no second one is started.
  *  R2. Instances continue when this program ends. After a restart, `list` returns those that run
  *      and those that have ended meanwhile.
@@ -44,10 +45,10 @@
  *  R19. After `stage`, `start` needs no download. `stage` starts nothing and leaves no instance.
  */
 
-import type { TerminalSize, TerminalSpec } from '../core/model/debug.ts';
-import type { Assignment, Endpoint } from '../core/model/messages.ts';
-import type { SecretContents } from '../core/model/secrets.ts';
-import type { PortSpec, RuntimeName } from '../core/model/service.ts';
+import type { Assignment, Endpoint } from '../core/model/messages/messages.ts';
+import type { SecretContents } from '../core/model/spec/secrets.ts';
+import type { PortSpec, RuntimeName } from '../core/model/spec/service.ts';
+import type { TerminalSize, TerminalSpec } from '../features/debug/core/schema.ts';
 import type { ClaimedDevices } from './devices.ts';
 import type { Client, ContainerClient } from './network-rules.ts';
 import type { FileOwner, WrittenSecrets } from './secret-files.ts';

@@ -2,7 +2,7 @@
  * Keeps the files with secrets of the instances on this node. They are in memory, never on a disk,
  * and outlast this program but not a reboot.
  */
-import type { InstanceFile } from '../core/model/service.ts';
+import type { InstanceFile } from '../core/model/spec/service.ts';
 
 export interface FileOwner {
   readonly uid: number;

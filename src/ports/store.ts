@@ -3,7 +3,7 @@
  * is synced to disk, so an idle node must not write.
  */
 import { assert } from '../core/base/assert.ts';
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 
 export interface Store {

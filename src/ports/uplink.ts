@@ -10,7 +10,7 @@
  *  U4. Invalid messages are dropped, counted and logged. The listener never receives them.
  *  U5. The listener is never called during `send`.
  */
-import type { DownMessage, UpMessage } from '../core/model/messages.ts';
+import type { DownMessage, UpMessage } from '../core/model/messages/messages.ts';
 
 export interface UplinkListener {
   opened(): void;

@@ -1,6 +1,6 @@
 /** Where users are, by their address. An operator gives a file with this data. */
 import { networkOf } from '../core/base/networks.ts';
-import type { Position } from '../core/model/service.ts';
+import type { Position } from '../core/model/spec/service.ts';
 
 export interface UserPositions {
   /** `network`: as in core/base/networks.ts. Null: the file does not know it. */

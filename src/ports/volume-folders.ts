@@ -1,6 +1,6 @@
 /** The folders in which a node keeps volumes (docs/how-to/volumes.md). */
-import type { Assignment } from '../core/model/messages.ts';
-import type { VolumeReport } from '../core/model/volume-ids.ts';
+import type { Assignment } from '../core/model/messages/messages.ts';
+import type { VolumeReport } from '../core/model/messages/volume-ids.ts';
 
 export interface PlacedVolume {
   /** Relative to the working folder of a process; absolute in a container. */

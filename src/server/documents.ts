@@ -2,7 +2,7 @@
 
 import * as z from 'zod/mini';
 import { boundedString } from '../core/base/length-checks.ts';
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { SERVER_ADDRESS_FORM } from '../core/base/urls.ts';
 import type { Store } from '../ports/store.ts';
 

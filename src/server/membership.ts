@@ -15,16 +15,16 @@ import { checkNotExpired, validityOf } from '../adapters/tls/fingerprint.ts';
 import { Addresses } from '../core/base/addresses.ts';
 import { isServerAddress } from '../core/base/urls.ts';
 import { CodedError } from '../core/model/errors.ts';
-import type { ChildKind } from '../core/model/membership.ts';
-import type { Validity } from '../core/model/renewal.ts';
+import type { ChildKind } from '../core/model/messages/membership.ts';
+import type { Validity } from '../core/model/messages/renewal.ts';
 import type { ParentLinkComponents } from '../drivers/parent-link.ts';
 import { Renewal } from '../drivers/renewal.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { Store } from '../ports/store.ts';
 import { readParentUrls, readText, writeParentUrls, writeText } from './documents.ts';
-import { optional, readProfile, writeProfile } from './profile.ts';
 import { systemRandom } from './random.ts';
+import { optional, readProfile, writeProfile } from './up/profile.ts';
 
 const KEY = 'member-key.pem';
 const CERTIFICATE = 'member.pem';
@@ -227,7 +227,7 @@ export async function openMembership(
       () => identity.present,
     ),
     openTunnel: async () => {
-      const { dialTunnel } = await import('./dial-tunnel.ts');
+      const { dialTunnel } = await import('../services/connections/node/dial-tunnel.ts');
       return tryEach(replicas.all, (url) => dialTunnel(url, identity.present));
     },
     get identity() {

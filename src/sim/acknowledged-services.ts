@@ -1,10 +1,10 @@
 /** The services of a client, as the orchestrator acknowledged them. They have to stay so. */
 import { isEqual } from '../core/base/equal.ts';
 import type { ClientRequest } from '../core/model/requests.ts';
-import type { ServiceSpec } from '../core/model/service.ts';
-import type { ServiceRecord } from '../core/orchestrator/records.ts';
-import type { OrchestratorState } from '../core/orchestrator/state.ts';
-import { presentVersion } from '../core/orchestrator/versions.ts';
+import type { ServiceSpec } from '../core/model/spec/service.ts';
+import type { ServiceRecord } from '../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../core/orchestrator/state/state.ts';
+import { presentVersion } from '../services/rollouts/core/versions.ts';
 
 export class AcknowledgedServices {
   /** Null: deleted. */

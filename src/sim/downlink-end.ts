@@ -1,7 +1,11 @@
 /** The parent's end of all simulated uplinks of its children. */
 import { assert } from '../core/base/assert.ts';
-import { limits } from '../core/base/limits.ts';
-import { type DownMessage, encodeMessage, upMessageSchema } from '../core/model/messages.ts';
+import { limits } from '../core/base/limits/limits.ts';
+import {
+  type DownMessage,
+  encodeMessage,
+  upMessageSchema,
+} from '../core/model/messages/messages.ts';
 import type { Downlink, DownlinkListener } from '../ports/uplink.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';
 import type { UplinkConnection, UplinkNetwork } from './uplink-network.ts';

@@ -1,5 +1,5 @@
 /** Counts the messages of a simulated network. An idle deployment sends only heartbeats. */
-import type { DownMessage, UpMessage } from '../core/model/messages.ts';
+import type { DownMessage, UpMessage } from '../core/model/messages/messages.ts';
 import type { Trace } from './kernel/trace.ts';
 
 export class MessageCounter {

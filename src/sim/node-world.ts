@@ -1,6 +1,6 @@
 /** The base of simulated worlds with nodes: hosts of instances, and the network of the uplinks. */
 import { integerBetween } from '../core/base/prng.ts';
-import type { ResourceVector } from '../core/model/summary.ts';
+import type { ResourceVector } from '../core/model/messages/summary.ts';
 import type { Print } from '../core/raft/testing/digest.ts';
 import { MachineClock } from './kernel/machine-clock.ts';
 import { SimulatedWorld, type WorldKnobs } from './kernel/simulated-world.ts';

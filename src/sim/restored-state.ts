@@ -1,7 +1,7 @@
 /** Checks that a snapshot loses nothing of the state of an orchestrator. */
 import { isEqual } from '../core/base/equal.ts';
 import { jsonTexts } from '../core/base/json-texts.ts';
-import { OrchestratorState } from '../core/orchestrator/state.ts';
+import { OrchestratorState } from '../core/orchestrator/state/state.ts';
 import { SimulationFailure } from './kernel/failure.ts';
 
 /**

@@ -1,8 +1,8 @@
 /** Checks that the programs of a simulated machine fit on it, and that none share a volume. */
 import { add, fits, requirementOf } from '../core/capacity/vectors.ts';
-import type { Assignment } from '../core/model/messages.ts';
-import type { ResourceVector } from '../core/model/summary.ts';
-import { hasState, volumeOwner } from '../core/model/volume.ts';
+import type { Assignment } from '../core/model/messages/messages.ts';
+import type { ResourceVector } from '../core/model/messages/summary.ts';
+import { hasState, volumeOwner } from '../core/model/spec/volume.ts';
 import { SimulationFailure } from './kernel/failure.ts';
 
 interface Room {

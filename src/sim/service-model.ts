@@ -4,8 +4,8 @@
  */
 
 import type { ClientRequest } from '../core/model/requests.ts';
-import type { ServiceSpec } from '../core/model/service.ts';
-import type { RequestAnswer } from '../core/orchestrator/changes.ts';
+import type { ServiceSpec } from '../core/model/spec/service.ts';
+import type { RequestAnswer } from '../core/orchestrator/state/changes.ts';
 import type { ClientHistory } from './client-history.ts';
 import type { Model } from './linearizability.ts';
 

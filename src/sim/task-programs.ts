@@ -5,7 +5,7 @@
  */
 import { integerBetween, type Random } from '../core/base/prng.ts';
 import { add, requirementOf, ZERO } from '../core/capacity/vectors.ts';
-import type { ResourceVector } from '../core/model/summary.ts';
+import type { ResourceVector } from '../core/model/messages/summary.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Runtime, RuntimeListener, StartRequest } from '../ports/runtime.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';

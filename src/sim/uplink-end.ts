@@ -1,9 +1,13 @@
 /** The child's end of a simulated uplink. It dials its parent, and dials again with back-off. */
 import { assert } from '../core/base/assert.ts';
 import { backOffMs } from '../core/base/back-off.ts';
-import { limits } from '../core/base/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { integerBetween } from '../core/base/prng.ts';
-import { downMessageSchema, encodeMessage, type UpMessage } from '../core/model/messages.ts';
+import {
+  downMessageSchema,
+  encodeMessage,
+  type UpMessage,
+} from '../core/model/messages/messages.ts';
 import type { Uplink, UplinkListener } from '../ports/uplink.ts';
 import type { DownlinkEnd } from './downlink-end.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';

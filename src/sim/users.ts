@@ -6,11 +6,11 @@
 import { must } from '../core/base/assert.ts';
 import { networkOf } from '../core/base/networks.ts';
 import { distanceKm } from '../core/capacity/geo.ts';
-import type { ServiceDirectory } from '../core/model/self-organising.ts';
-import type { Position } from '../core/model/service.ts';
-import { chooseDestination } from '../core/users/choose-destination.ts';
+import type { ServiceDirectory } from '../core/model/spec/self-organising.ts';
+import type { Position } from '../core/model/spec/service.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { UserConnections, UserRoundTrip } from '../ports/latency-probe.ts';
+import { chooseDestination } from '../services/self-organising/core/choose-destination.ts';
 import type { NodeMachine, OrchestratorMachine } from './node-machine.ts';
 
 const REQUEST_EACH_MS = 1_000;

@@ -1,6 +1,7 @@
 /**
  * Programs that each send one message that the protocol of formations does not allow
- * (src/core/protocol/formation.ts). The monitor of the simulation has to find each.
+ * (src/features/micro-clouds/core/protocol/formation.ts). The monitor of the simulation has to find
+ * each.
  */
 import { expect, it } from 'vitest';
 import { firstFound, loadBroken, type SourceFault, seedsUpTo } from '../sim/broken-program.ts';
@@ -13,19 +14,19 @@ const SEEDS = 20;
 
 const BROKEN_FORMATIONS: Readonly<Record<string, BrokenFormation>> = {
   'a cluster that is complete before its members have joined': {
-    file: 'src/core/orchestrator/child-formations.ts',
+    file: 'src/features/micro-clouds/core/orchestrator/child-formations.ts',
     find: 'return isInPart && (!needsGossip || gossip.isKnown(name)) ? [] : [node];',
     replace: 'return [];',
     caught: /does not allow "cluster → home: complete"/,
   },
   'a home that changes a cluster without a new number': {
-    file: 'src/core/orchestrator/apply-formations.ts',
+    file: 'src/features/micro-clouds/core/orchestrator/apply-formations.ts',
     find: 'const formation = { ...now.formation, number };',
     replace: 'const formation = { ...now.formation, number: before.formation.number };',
     caught: /does not allow "home → n\d: formation"/,
   },
   'a member that founds a cluster of its own': {
-    file: 'src/core/formation/node-part.ts',
+    file: 'src/features/micro-clouds/core/node-part.ts',
     find: 'if (formation.founder === node)',
     replace: 'if (formation.founder !== undefined)',
     caught: /does not allow "n\d → home: founded"/,

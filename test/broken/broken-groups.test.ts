@@ -5,7 +5,7 @@
  * TENDRIL_TEST_SEEDS=2000 searches for it.
  */
 import { expect, it } from 'vitest';
-import type { LeadershipMode } from '../../src/core/model/replicas.ts';
+import type { LeadershipMode } from '../../src/core/model/views/replicas.ts';
 import { firstFound, loadBroken, type SourceFault } from '../sim/broken-program.ts';
 
 interface BrokenGroup extends SourceFault {
@@ -22,7 +22,7 @@ const SEEDS = Array.from({ length: SEARCHED }, (_, at) => 1 + 5 * at);
 const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
   'elects no leader for the link to the parent': {
     rule: 'J1: when the replica with the link is lost, a leader has to be elected',
-    file: 'src/core/orchestrator/parent-session.ts',
+    file: 'src/core/orchestrator/parent/parent-session.ts',
     find: 'return quiescedLeader !== null && leader === null && !this.#isOurs && !isKeptElsewhere;',
     replace: 'return false;',
     mode: 'on-demand',
@@ -31,7 +31,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
   },
   'takes the children of a lost replica for lost at once': {
     rule: 'O4: they have time to connect to another replica',
-    file: 'src/core/orchestrator/observations.ts',
+    file: 'src/core/orchestrator/children/observations.ts',
     find: 'link.lastHeardMs = Math.max(link.lastHeardMs, lastGoneAtMs);',
     replace: '',
     mode: 'on-demand',
@@ -40,7 +40,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
   },
   'forgets the links of its children when it is restored, and does not disconnect them': {
     rule: 'I5: a child whose hello is forgotten has to send it again',
-    file: 'src/core/orchestrator/child-sessions.ts',
+    file: 'src/core/orchestrator/children/child-sessions.ts',
     find: 'if (link.session !== null && link.via === null) this.#disconnect(child);',
     replace: 'if (link.session === null) this.#disconnect(child);',
     mode: 'on-demand',
@@ -49,7 +49,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
   },
   'applies a repeated request again': {
     rule: 'a request with the same key is applied once',
-    file: 'src/core/orchestrator/apply.ts',
+    file: 'src/core/orchestrator/state/apply.ts',
     find: 'if (before) return before;',
     replace: '',
     mode: 'standing',

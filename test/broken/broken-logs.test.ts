@@ -15,7 +15,7 @@ const SEEDS = 200;
 const BROKEN_LOGS: Readonly<Record<string, BrokenLog>> = {
   'sends messages before what they promise is durable': {
     rule: 'a message waits for its write (ADR 0010, effects and their order)',
-    file: 'src/drivers/write-order.ts',
+    file: 'src/drivers/replica/write-order.ts',
     find: 'if (effect.after <= this.#durable)',
     replace: 'if (effect.after >= 0)',
     seed: 88,
@@ -23,7 +23,7 @@ const BROKEN_LOGS: Readonly<Record<string, BrokenLog>> = {
   },
   'answers reads without asking a quorum': {
     rule: 'a read is confirmed by a quorum (6.4)',
-    file: 'src/drivers/raft-log.ts',
+    file: 'src/drivers/replica/raft-log.ts',
     find: 'if (this.#closedReason !== null) return Promise.resolve(false);',
     replace: 'if (this.#closedReason === null) return Promise.resolve(true);',
     caught: /not linearizable/,
@@ -44,7 +44,7 @@ const BROKEN_LOGS: Readonly<Record<string, BrokenLog>> = {
   },
   'refuses a leader that joined while it was away': {
     rule: 'members announce newer members to a replica that was away (ADR 0010, links)',
-    file: 'src/drivers/peer-connections.ts',
+    file: 'src/drivers/replica/peer-connections.ts',
     find: 'else if (this.#directory.receive(from, message, status())) this.update();',
     replace: '',
     seed: 728,

@@ -6,7 +6,7 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { serviceSchema } from '../../src/core/model/service.ts';
+import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import type { EngineRig } from '../rig/docker.ts';
 

@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { serviceSpecSchema } from '../../src/core/model/service.ts';
+import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import type { StartRequest } from '../../src/ports/runtime.ts';
 import { type EngineRig, writeBusyboxTar } from '../rig/docker.ts';
 import { containerFixture } from './container-fixture.ts';

@@ -1,6 +1,6 @@
 /** Tests of src/ports/datagram.ts for every adapter: in memory and on UDP. */
 import { afterEach, describe, expect, it } from 'vitest';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import { type GossipMember, MemberList } from '../../src/core/swim/member-list.ts';
 import type { DatagramLink, GossipKey } from '../../src/ports/datagram.ts';
 import { EventRecorder } from '../rig/event-recorder.ts';

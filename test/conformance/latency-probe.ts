@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import type { LatencyProbe, UserRoundTrip } from '../../src/ports/latency-probe.ts';
 import { freePort } from '../rig/free-port.ts';
 import { Network } from '../rig/network.ts';

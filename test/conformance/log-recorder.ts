@@ -1,6 +1,6 @@
 /** A listener that records all calls, checks them, and lets a test wait for them. */
 import { expect } from 'vitest';
-import type { Leadership, ProposalFate } from '../../src/core/model/leadership.ts';
+import type { Leadership, ProposalFate } from '../../src/core/model/messages/leadership.ts';
 import type { LogEntry, LogListener } from '../../src/ports/log.ts';
 
 export interface Hooks {

@@ -4,7 +4,7 @@
  */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import { integerBetween, Prng } from '../../src/core/base/prng.ts';
 import type { Log } from '../../src/ports/log.ts';
 import { series } from '../rig/series.ts';

@@ -2,7 +2,7 @@
  * Tests of src/ports/peer-link.ts for every adapter: in memory and on TLS WebSockets.
  */
 import { afterEach, describe, expect, it } from 'vitest';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import type { Membership, ReplicaId } from '../../src/core/raft/membership.ts';
 import type { PeerLink } from '../../src/ports/peer-link.ts';
 import { EventRecorder } from '../rig/event-recorder.ts';

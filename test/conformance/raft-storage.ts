@@ -1,6 +1,6 @@
 /** Tests of T1 to T3 of src/ports/raft-storage.ts, for every adapter. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import type { RestoredReplica } from '../../src/core/raft/contract.ts';
 import type { RaftEntry, SnapshotMetadata } from '../../src/core/raft/messages.ts';
 import type { RaftStorage } from '../../src/ports/raft-storage.ts';

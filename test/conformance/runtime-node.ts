@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type * as z from 'zod/mini';
-import { serviceSpecSchema } from '../../src/core/model/service.ts';
+import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import type {
   InstanceSecrets,
   LogQuery,

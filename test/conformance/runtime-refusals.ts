@@ -1,7 +1,7 @@
 /** The part of the suite in runtime.ts about what a runtime cannot do (ADR 0037). */
 import { expect, it } from 'vitest';
-import { ABILITIES, type Ability, isAble } from '../../src/core/model/runtime-abilities.ts';
-import { API_VERSION, type RuntimeName, serviceSchema } from '../../src/core/model/service.ts';
+import { ABILITIES, type Ability, isAble } from '../../src/core/model/spec/runtime-abilities.ts';
+import { API_VERSION, type RuntimeName, serviceSchema } from '../../src/core/model/spec/service.ts';
 import type { Programs } from './runtime-node.ts';
 
 /** Fields of a spec that ask for each ability. */

@@ -3,7 +3,7 @@
  */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { AssertionError } from '../../src/core/base/assert.ts';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import { integerBetween, Prng } from '../../src/core/base/prng.ts';
 import type { Store } from '../../src/ports/store.ts';
 import type { VictimOrders } from './log-victim.ts';

@@ -9,8 +9,8 @@ import type {
   Hello,
   Report,
   UpMessage,
-} from '../../src/core/model/messages.ts';
-import type { Summary } from '../../src/core/model/summary.ts';
+} from '../../src/core/model/messages/messages.ts';
+import type { Summary } from '../../src/core/model/messages/summary.ts';
 import type { Downlink, Uplink } from '../../src/ports/uplink.ts';
 import { EventRecorder } from '../rig/event-recorder.ts';
 

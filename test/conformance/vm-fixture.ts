@@ -9,7 +9,7 @@ import {
   createVmRuntime,
   type GuestArchitecture,
 } from '../../src/adapters/native/vm/vm-runtime.ts';
-import { bootArtifactsOf } from '../../src/core/model/vm.ts';
+import { bootArtifactsOf } from '../../src/core/model/spec/vm.ts';
 import { LINUX_COMMAND_LINE, LINUX_MEMORY, linuxGuest, SERVE_HTTP } from '../rig/guests.ts';
 import * as x86 from '../rig/unikernels.ts';
 import { type Programs, type RuntimeFixture, until } from './runtime-node.ts';

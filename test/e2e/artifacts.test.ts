@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { BlobReference } from '../../src/core/model/artifact.ts';
+import type { BlobReference } from '../../src/core/model/spec/artifact.ts';
 import type { Deployment } from '../rig/deployment.ts';
 import { type Group, startGroup } from '../rig/group.ts';
 

@@ -6,8 +6,8 @@ import { request } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { FileStore } from '../../src/adapters/file-store/store.ts';
-import type { InstanceView } from '../../src/core/model/views.ts';
-import { readProfile } from '../../src/server/profile.ts';
+import type { InstanceView } from '../../src/core/model/views/views.ts';
+import { readProfile } from '../../src/server/up/profile.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { type DockerRig, startDockerRig } from '../rig/docker.ts';
 

@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { InstanceView } from '../../src/core/model/views.ts';
+import type { InstanceView } from '../../src/core/model/views/views.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 
 /**

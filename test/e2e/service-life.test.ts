@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { configKind } from '../../src/core/kinds/config/kind.ts';
 import { configSchema } from '../../src/core/kinds/config/schema.ts';
-import type { InstanceView } from '../../src/core/model/views.ts';
+import type { InstanceView } from '../../src/core/model/views/views.ts';
 import { type Deployment, type ProcessSpec, startDeployment } from '../rig/deployment.ts';
 import { askWeb, WEB_SPEC, WebUser } from '../rig/web.ts';
 

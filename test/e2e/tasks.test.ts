@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 
 let deployment: Deployment;

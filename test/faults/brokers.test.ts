@@ -8,7 +8,7 @@ import { connectAsync, type IClientOptions, type MqttClient } from 'mqtt';
 import { afterEach, expect, test } from 'vitest';
 import { dialOptions } from '../../src/adapters/tls/dial.ts';
 import { secretSchema } from '../../src/core/kinds/secret/schema.ts';
-import { upMessageSchema } from '../../src/core/model/messages.ts';
+import { upMessageSchema } from '../../src/core/model/messages/messages.ts';
 import { Certificates } from '../rig/certificates.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { EventRecorder } from '../rig/event-recorder.ts';

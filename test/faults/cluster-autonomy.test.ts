@@ -1,7 +1,7 @@
 /** Clusters without a link to the root, and clusters whose root has stopped. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
-import type { InstanceView } from '../../src/core/model/views.ts';
+import type { InstanceView } from '../../src/core/model/views/views.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { throughout } from '../rig/until.ts';
 

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { get } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ClientOptions, WebSocket } from 'ws';
-import type { ReadingsView } from '../../src/core/model/readings-view.ts';
+import type { ReadingsView } from '../../src/core/model/views/readings-view.ts';
 import { parseFrame } from '../../src/formats/debug-frames.ts';
 import { openProxySession } from '../rig/dashboard-proxy.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';

@@ -12,7 +12,7 @@ import {
   entryKey,
   indexInEntryKey,
 } from '../../src/adapters/level/records.ts';
-import type { ChainVerdict, DecisionRecord } from '../../src/core/model/decisions.ts';
+import type { ChainVerdict, DecisionRecord } from '../../src/core/model/views/decisions.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 
 let site: Deployment;

@@ -5,7 +5,7 @@
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import type { Assignment } from '../../src/core/model/messages.ts';
+import type { Assignment } from '../../src/core/model/messages/messages.ts';
 import { type Deployment, type ProcessSpec, startDeployment } from '../rig/deployment.ts';
 import { throughout } from '../rig/until.ts';
 import { askWeb, WEB_SPEC } from '../rig/web.ts';

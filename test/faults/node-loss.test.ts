@@ -2,7 +2,7 @@
  * A node is lost and returns: after a power cut, while tendril hangs, and behind a broken link.
  */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import type { InstanceView } from '../../src/core/model/views.ts';
+import type { InstanceView } from '../../src/core/model/views/views.ts';
 import { type Deployment, type ProcessSpec, startDeployment } from '../rig/deployment.ts';
 import { series } from '../rig/series.ts';
 import { throughout } from '../rig/until.ts';

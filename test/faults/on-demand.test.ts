@@ -3,7 +3,7 @@
  * processes.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { serviceSchema } from '../../src/core/model/service.ts';
+import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { allPaused } from '../rig/paused.ts';
 import { rawRequest } from '../rig/raw-request.ts';

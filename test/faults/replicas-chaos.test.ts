@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { chance, Prng, pick } from '../../src/core/base/prng.ts';
-import type { LeadershipMode } from '../../src/core/model/replicas.ts';
+import type { LeadershipMode } from '../../src/core/model/views/replicas.ts';
 import { type Group, startGroup } from '../rig/group.ts';
 import { Network } from '../rig/network.ts';
 import { series } from '../rig/series.ts';

@@ -2,7 +2,7 @@
  * Three voters under load: one at a time is killed, hangs or is restarted; real processes.
  */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
-import type { InstanceView } from '../../src/core/model/views.ts';
+import type { InstanceView } from '../../src/core/model/views/views.ts';
 import { type Group, startGroup } from '../rig/group.ts';
 import type { InstanceProcess } from '../rig/instance-processes.ts';
 import { series } from '../rig/series.ts';

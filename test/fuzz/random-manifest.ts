@@ -9,8 +9,8 @@
  */
 import * as z from 'zod/mini';
 import { chance, Prng, pick, type Random } from '../../src/core/base/prng.ts';
-import { CHECK_KINDS } from '../../src/core/model/health.ts';
-import { serviceSchema } from '../../src/core/model/service.ts';
+import { CHECK_KINDS } from '../../src/core/model/spec/health.ts';
+import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import { COMMANDS, IMAGES, NAMES, SCRIPTS, TEXTS } from './values.ts';
 
 type Schema = z.core.$ZodType;

@@ -5,7 +5,7 @@ import { request } from 'node:https';
 import { connect as connectPlain, createServer, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect, type TLSSocket } from 'node:tls';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import { flipped, integerBetween, Prng } from '../../src/core/base/prng.ts';
 import type { AttackRun } from './attacker.ts';
 

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { serviceSchema } from '../../src/core/model/service.ts';
+import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { type Group, startGroup } from '../rig/group.ts';
 import { previousProgram } from '../rig/previous-release.ts';

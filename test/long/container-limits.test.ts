@@ -8,7 +8,7 @@ import type * as z from 'zod/mini';
 import { containerName } from '../../src/adapters/docker/container-config.ts';
 import { ContainerRuntime } from '../../src/adapters/docker/container-runtime.ts';
 import { components } from '../../src/adapters/docker/testing.ts';
-import { serviceSpecSchema } from '../../src/core/model/service.ts';
+import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import type { RuntimeExit, StartRequest } from '../../src/ports/runtime.ts';
 import { answers, freePort, until } from '../conformance/runtime-node.ts';
 import { type DockerRig, startDockerRig } from '../rig/docker.ts';

@@ -1,6 +1,6 @@
 /** The dashboard of an orchestrator with several replicas (ADR 0036). */
 import { expect, onTestFinished, test } from 'vitest';
-import type { ReadingsView } from '../../src/core/model/readings-view.ts';
+import type { ReadingsView } from '../../src/core/model/views/readings-view.ts';
 import { openProxySession } from '../rig/dashboard-proxy.ts';
 import { startDeployment } from '../rig/deployment.ts';
 import { startGroup } from '../rig/group.ts';

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import type { InstanceView } from '../../src/core/model/views.ts';
+import type { InstanceView } from '../../src/core/model/views/views.ts';
 import { Etcd, logFlagsOf } from '../rig/etcd.ts';
 import { type Group, startGroup } from '../rig/group.ts';
 import type { InstanceProcess } from '../rig/instance-processes.ts';

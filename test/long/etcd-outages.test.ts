@@ -3,7 +3,7 @@
  */
 import { afterEach, describe, expect, it } from 'vitest';
 import type { EtcdLog } from '../../src/adapters/etcd/log.ts';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import { CodedError, type ErrorCode } from '../../src/core/model/errors.ts';
 import { LogRecorder } from '../conformance/log-recorder.ts';
 import type { EtcdOptions } from '../rig/etcd.ts';

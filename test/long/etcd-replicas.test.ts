@@ -3,7 +3,7 @@
  */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { EtcdLog } from '../../src/adapters/etcd/log.ts';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import { integerBetween, Prng } from '../../src/core/base/prng.ts';
 import { type Hooks, LogRecorder } from '../conformance/log-recorder.ts';
 import { EtcdSite, type ReplicaOptions } from '../rig/etcd-site.ts';

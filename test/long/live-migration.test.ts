@@ -1,7 +1,7 @@
 /** One Linux guest moves through a whole deployment, with the real QEMU (ADR 0038). */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { InstanceView } from '../../src/core/model/views.ts';
+import type { InstanceView } from '../../src/core/model/views/views.ts';
 import { count, type GuestCount, startCountingGuest } from '../rig/counting-guest.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { freePort } from '../rig/free-port.ts';

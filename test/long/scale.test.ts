@@ -4,8 +4,8 @@ import { runTree } from '../../bench/scale/run-tree.ts';
 import { SCENARIOS } from '../../bench/scale/scenarios.ts';
 import { VirtualTree } from '../../bench/scale/virtual-tree.ts';
 import { must } from '../../src/core/base/assert.ts';
-import { limits } from '../../src/core/base/limits.ts';
-import { serviceSpecSchema } from '../../src/core/model/service.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
+import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import { deploymentKnobsOf } from '../../src/sim/deployment/deployment-knobs.ts';
 import { runDeployment } from '../../src/sim/deployment/deployment-run.ts';
 

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
-import { serviceSchema } from '../../src/core/model/service.ts';
+import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { type DockerRig, startDockerRig } from '../rig/docker.ts';
 import { Network, type NetworkHost } from '../rig/network.ts';

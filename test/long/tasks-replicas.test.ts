@@ -1,6 +1,6 @@
 /** Tasks of an orchestrator with three voters, whose leader is killed in the middle. */
 import { expect, test } from 'vitest';
-import { LEADERSHIP_MODES } from '../../src/core/model/replicas.ts';
+import { LEADERSHIP_MODES } from '../../src/core/model/views/replicas.ts';
 import { startGroup } from '../rig/group.ts';
 import { series } from '../rig/series.ts';
 

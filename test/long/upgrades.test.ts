@@ -11,7 +11,7 @@ import { dialThrough } from '../../src/adapters/streams/dial-back.ts';
 import { call } from '../../src/adapters/tls/call.ts';
 import { dialOptions } from '../../src/adapters/tls/dial.ts';
 import { download } from '../../src/adapters/tls/download.ts';
-import { UpgradeClient } from '../../src/cli/api/upgrade-client.ts';
+import { UpgradeClient } from '../../src/features/upgrades/cli/upgrade-client.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { Group, startGroup } from '../rig/group.ts';
 import { buildPackage, changePackage, type PackageChanges } from '../rig/packages.ts';

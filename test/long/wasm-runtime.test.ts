@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { afterAll } from 'vitest';
 import { createWasmRuntime } from '../../src/adapters/native/module-runtimes.ts';
 import { clock, leftovers } from '../../src/adapters/native/testing.ts';
-import { WasmTasks } from '../../src/adapters/native/wasm-tasks.ts';
+import { WasmTasks } from '../../src/adapters/native/wasm/wasm-tasks.ts';
 import type { Runtime } from '../../src/ports/runtime.ts';
 import { runtimeConformance } from '../conformance/runtime.ts';
 import type { Programs } from '../conformance/runtime-node.ts';

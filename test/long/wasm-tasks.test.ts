@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { marks } from '../../src/adapters/native/environment.ts';
-import { findProcesses } from '../../src/adapters/native/proc.ts';
+import { findProcesses } from '../../src/adapters/native/linux/proc.ts';
 import { clock } from '../../src/adapters/native/testing.ts';
-import { WasmTasks } from '../../src/adapters/native/wasm-tasks.ts';
-import { limits } from '../../src/core/base/limits.ts';
-import { serviceSpecSchema } from '../../src/core/model/service.ts';
+import { WasmTasks } from '../../src/adapters/native/wasm/wasm-tasks.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
+import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import type { RuntimeExit } from '../../src/ports/runtime.ts';
 import { until } from '../conformance/runtime-node.ts';
 import {

@@ -1,7 +1,7 @@
 /** An orchestrator's TLS port with nothing behind it but `/mqtt`. Loopback, free port. */
 import type { EmbeddedBroker } from '../../src/adapters/mqtt/embedded-broker.ts';
 import { peerOf, refuseUpgrade, SecureServer } from '../../src/adapters/tls/secure-server.ts';
-import { LEADER_HEADER } from '../../src/core/model/leadership.ts';
+import { LEADER_HEADER } from '../../src/core/model/messages/leadership.ts';
 import type { Certificates } from './certificates.ts';
 
 export class BrokerPort {

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { Authority, makeAuthority, type ServerIdentity } from '../../src/adapters/tls/authority.ts';
 import { makeCertificateRequest, makeKey } from '../../src/adapters/tls/certificate-request.ts';
 import { type ChildIdentity, type DialOptions, dialOptions } from '../../src/adapters/tls/dial.ts';
-import type { ChildKind } from '../../src/core/model/membership.ts';
+import type { ChildKind } from '../../src/core/model/messages/membership.ts';
 
 export class Certificates {
   readonly caPem: string;

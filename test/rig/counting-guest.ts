@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { InstanceView } from '../../src/core/model/views.ts';
+import type { InstanceView } from '../../src/core/model/views/views.ts';
 import type { Deployment } from './deployment.ts';
 import { LINUX_COMMAND_LINE, LINUX_MEMORY, linuxGuest } from './guests.ts';
 

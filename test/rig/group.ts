@@ -2,8 +2,12 @@
  * An orchestrator of several replicas, which are real processes and workers too: `root` is the
  * first, and n2, n3 ... join it.
  */
-import type { GroupView, LeadershipMode, ReplicaRole } from '../../src/core/model/replicas.ts';
-import type { InstanceView } from '../../src/core/model/views.ts';
+import type {
+  GroupView,
+  LeadershipMode,
+  ReplicaRole,
+} from '../../src/core/model/views/replicas.ts';
+import type { InstanceView } from '../../src/core/model/views/views.ts';
 import {
   type Deployment,
   type DeploymentOptions,

@@ -3,7 +3,7 @@
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { Prng } from '../../src/core/base/prng.ts';
 import type { Replica } from '../../src/core/raft/membership.ts';
-import { RaftLog } from '../../src/drivers/raft-log.ts';
+import { RaftLog } from '../../src/drivers/replica/raft-log.ts';
 import type { PeerLink } from '../../src/ports/peer-link.ts';
 import type { RaftStorage } from '../../src/ports/raft-storage.ts';
 

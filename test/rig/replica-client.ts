@@ -9,9 +9,9 @@ import { Exchange } from '../../src/cli/api/exchange.ts';
 import { Failure } from '../../src/cli/api/failures.ts';
 import type { OrchestratorTarget } from '../../src/cli/context/target.ts';
 import { encodeResource } from '../../src/core/kinds/registry.ts';
-import { type GroupView, groupViewSchema } from '../../src/core/model/replicas.ts';
-import type { ServiceResource } from '../../src/core/model/service.ts';
-import { type ServiceView, serviceViewSchema } from '../../src/core/model/views.ts';
+import type { ServiceResource } from '../../src/core/model/spec/service.ts';
+import { type GroupView, groupViewSchema } from '../../src/core/model/views/replicas.ts';
+import { type ServiceView, serviceViewSchema } from '../../src/core/model/views/views.ts';
 
 /** A replica that is stopped by SIGSTOP accepts connections, but does not answer. */
 const PATIENCE_MS = 1_500;

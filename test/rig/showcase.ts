@@ -1,6 +1,6 @@
 /** A deployment with something to show in each view of the dashboard. */
 import { must } from '../../src/core/base/assert.ts';
-import type { RunView } from '../../src/core/model/run-view.ts';
+import type { RunView } from '../../src/features/tasks/core/run-view.ts';
 import { type Deployment, startDeployment } from './deployment.ts';
 import { freePort } from './free-port.ts';
 

@@ -9,7 +9,7 @@
 import { constants, openSync, readSync, writeSync } from 'node:fs';
 import koffi from 'koffi';
 import { must } from '../../src/core/base/assert.ts';
-import { Heap, type HeapItem } from '../../src/core/base/heap.ts';
+import { Heap, type HeapItem } from '../../src/core/base/collections/heap.ts';
 
 export interface LinkSetting {
   /** The number of the sending host. */

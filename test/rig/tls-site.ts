@@ -12,9 +12,9 @@ import { peerOf, SecureServer, type ServerLimits } from '../../src/adapters/tls/
 import { hashSecret, makeToken } from '../../src/adapters/tls/token-secret.ts';
 import { ok, refused } from '../../src/core/base/result.ts';
 import { CodedError } from '../../src/core/model/errors.ts';
-import type { ChildRecord, TokenRecord } from '../../src/core/model/membership.ts';
-import { admit } from '../../src/core/orchestrator/admission.ts';
-import { type ChildRegistry, JoinHandler } from '../../src/drivers/join-handler.ts';
+import type { ChildRecord, TokenRecord } from '../../src/core/model/messages/membership.ts';
+import { admit } from '../../src/core/orchestrator/children/admission.ts';
+import { type ChildRegistry, JoinHandler } from '../../src/drivers/orchestrator/join-handler.ts';
 
 export interface TlsSiteOptions {
   readonly documents?: AuthorityDocuments;

@@ -7,7 +7,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { serviceSchema } from '../../src/core/model/service.ts';
+import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import type { ReplicaClient } from './replica-client.ts';
 import { until } from './until.ts';
 

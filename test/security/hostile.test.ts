@@ -12,7 +12,7 @@ import {
 } from '../../src/adapters/tls/authority.ts';
 import { makeCertificateRequest, makeKey } from '../../src/adapters/tls/certificate-request.ts';
 import { joinParent } from '../../src/adapters/tls/join-client.ts';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import type { AttackInit } from '../hostile/attacker.ts';
 import { buildProgram, runProgram } from '../rig/child-program.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';

@@ -3,7 +3,7 @@ import { SignJWT, UnsecuredJWT } from 'jose';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { VirtualClock } from '../../src/adapters/memory/clock.ts';
 import { IdTokens } from '../../src/adapters/oidc/id-tokens.ts';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import { silentLogger } from '../../src/ports/logger.ts';
 import { IdentityProvider } from '../rig/identity-provider.ts';
 

@@ -8,7 +8,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type ServiceManifest, serviceSchema } from '../../src/core/model/service.ts';
+import { type ServiceManifest, serviceSchema } from '../../src/core/model/spec/service.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { freePort } from '../rig/free-port.ts';
 import { PROGRAM } from '../rig/tendril-process.ts';

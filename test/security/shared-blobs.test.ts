@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
-import { writeFolder } from '../../src/core/model/artifact.ts';
-import { ArtifactFiles } from '../../src/server/artifact-files.ts';
+import { writeFolder } from '../../src/core/model/spec/artifact.ts';
+import { ArtifactFiles } from '../../src/features/artifacts/node/artifact-files.ts';
 
 let directory: string;
 let files: ArtifactFiles;

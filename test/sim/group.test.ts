@@ -3,7 +3,7 @@
  * seeds that once found a defect.
  */
 import { describe, expect, it } from 'vitest';
-import { LEADERSHIP_MODES } from '../../src/core/model/replicas.ts';
+import { LEADERSHIP_MODES } from '../../src/core/model/views/replicas.ts';
 import { GROUP_FAULTS } from '../../src/sim/group/group-faults.ts';
 import { series } from '../rig/series.ts';
 import { runFramedGroup } from './framed-group.ts';

@@ -1,7 +1,7 @@
 /** Heartbeats of many nodes, in virtual time. */
 import { expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import { Scenario } from './scenario.ts';
 
 const SECOND = 1_000;

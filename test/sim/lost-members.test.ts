@@ -1,7 +1,7 @@
 /** Members of a formed cluster that are gone for long get a successor from the pool (ADR 0025). */
 import { expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
-import { topologySpecSchema } from '../../src/core/model/topology.ts';
+import { topologySpecSchema } from '../../src/features/micro-clouds/core/topology.ts';
 import { whyNotFormed } from '../../src/sim/formation/formation-convergence.ts';
 import { formationKnobsOf } from '../../src/sim/formation/formation-knobs.ts';
 import { FormationWorld } from '../../src/sim/formation/formation-world.ts';

@@ -1,7 +1,7 @@
 /** Simulated deployments whose policy modules answer late, at random, or not at all. */
 import { it } from 'vitest';
 import { decodeFrame, encodeFrame } from '../../src/adapters/peer/frames.ts';
-import { LEADERSHIP_MODES } from '../../src/core/model/replicas.ts';
+import { LEADERSHIP_MODES } from '../../src/core/model/views/replicas.ts';
 import { deploymentKnobsOf } from '../../src/sim/deployment/deployment-knobs.ts';
 import { runDeployment } from '../../src/sim/deployment/deployment-run.ts';
 import { groupKnobsOf } from '../../src/sim/group/group-knobs.ts';

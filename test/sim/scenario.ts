@@ -1,6 +1,6 @@
 /** A small simulated deployment for scenarios: its services, and where their instances run. */
-import { type ServiceSpec, serviceSpecSchema } from '../../src/core/model/service.ts';
-import { instanceView } from '../../src/core/orchestrator/views.ts';
+import { type ServiceSpec, serviceSpecSchema } from '../../src/core/model/spec/service.ts';
+import { instanceView } from '../../src/core/orchestrator/views/views.ts';
 import {
   CALM_DEPLOYMENT,
   type DeploymentKnobs,

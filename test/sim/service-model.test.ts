@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { refused } from '../../src/core/base/result.ts';
 import type { ErrorCode } from '../../src/core/model/errors.ts';
 import type { RequestOutcome } from '../../src/core/model/requests.ts';
-import type { RequestAnswer } from '../../src/core/orchestrator/changes.ts';
+import type { RequestAnswer } from '../../src/core/orchestrator/state/changes.ts';
 import { deploymentKnobsOf } from '../../src/sim/deployment/deployment-knobs.ts';
 import { runDeployment } from '../../src/sim/deployment/deployment-run.ts';
 import { type ReadDesiredReplicas, readApplied } from '../../src/sim/deployment/service-reader.ts';

@@ -43,7 +43,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     round: { steps: ['bootWithoutDisk'], site: 'jena' },
     reverts: [
       {
-        file: 'src/core/agent/volume-check.ts',
+        file: 'src/services/volumes/core/volume-check.ts',
         find: "return { action: 'wait', problem: describeProblem(disk) };",
         replace: "return { action: 'create' };",
       },

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
-import { topologySpecSchema } from '../../src/core/model/topology.ts';
+import { topologySpecSchema } from '../../src/features/micro-clouds/core/topology.ts';
 import { formationKnobsOf } from '../../src/sim/formation/formation-knobs.ts';
 import { FormationWorld } from '../../src/sim/formation/formation-world.ts';
 import { policyRequest } from '../../src/sim/formation/scaling-client.ts';

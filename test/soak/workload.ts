@@ -5,7 +5,7 @@
 import type { ApiClient } from '../../src/cli/api/api-client.ts';
 import { must } from '../../src/core/base/assert.ts';
 import { kindNamed } from '../../src/core/kinds/registry.ts';
-import { topologyViewSchema } from '../../src/core/kinds/topology/schema.ts';
+import { topologyViewSchema } from '../../src/features/micro-clouds/core/kinds/topology/schema.ts';
 import type { Deployment } from '../rig/deployment.ts';
 import { CLUSTERS, FREE_NODES, VOTERS, WORKERS, waitFor } from './tree.ts';
 

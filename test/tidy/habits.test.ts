@@ -1,6 +1,6 @@
 /** Habits of STYLE.md that neither the compiler nor the linter can hold. */
 import { expect, test } from 'vitest';
-import { limits } from '../../src/core/base/limits.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import { ERRORS } from '../../src/core/model/errors.ts';
 import { functionsOf, isForTests, sourceFiles } from './source-files.ts';
 

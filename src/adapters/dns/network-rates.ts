@@ -1,5 +1,5 @@
 /** Limits how often each network may cause something. The networks seen last are counted. */
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { networkOf } from '../../core/base/networks.ts';
 import { TokenBucket } from '../../core/base/token-bucket.ts';
 

@@ -6,7 +6,7 @@ import { connect, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 import { decode, encode, streamDecode, streamEncode } from 'dns-packet';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { VirtualClock } from '../memory/clock.ts';
 import { emptyAnswer } from './records.ts';

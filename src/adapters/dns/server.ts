@@ -9,7 +9,7 @@ import { createSocket, type RemoteInfo, type Socket as UdpSocket } from 'node:dg
 import { createServer, type Server, type Socket } from 'node:net';
 import { shareConnections } from '../../async/share-connections.ts';
 import { machineOf } from '../../core/base/fair-limit.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { TokenBucket } from '../../core/base/token-bucket.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 import type { Clock } from '../../ports/clock.ts';

@@ -14,7 +14,7 @@ import {
   RECURSION_DESIRED,
   TRUNCATED_RESPONSE,
 } from 'dns-packet';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { addressText } from '../../core/base/networks.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 

@@ -1,6 +1,6 @@
 import type { Answer, RecordType } from 'dns-packet';
 import { describe, expect, test } from 'vitest';
-import type { Destination, ServiceDirectory } from '../../core/model/self-organising.ts';
+import type { Destination, ServiceDirectory } from '../../core/model/spec/self-organising.ts';
 import { DnsZone } from './zone.ts';
 
 const ZONE = 'edge.example.org';

@@ -12,9 +12,12 @@
  */
 import type { Answer, Question, RecordType } from 'dns-packet';
 import { DEFAULT_NAMESPACE, FULL_NAME_PATTERN, fullName } from '../../core/base/namespaces.ts';
-import type { Destination, ServiceDirectory } from '../../core/model/self-organising.ts';
-import { type AskingUser, chooseDestination } from '../../core/users/choose-destination.ts';
+import type { Destination, ServiceDirectory } from '../../core/model/spec/self-organising.ts';
 import { locateUser, type UserPositions } from '../../ports/user-positions.ts';
+import {
+  type AskingUser,
+  chooseDestination,
+} from '../../services/self-organising/core/choose-destination.ts';
 import {
   addressRecords,
   authorityRecord,

@@ -10,8 +10,8 @@ import { readTar, writeTar } from '../../formats/tar.ts';
 import type { InstanceArchives } from '../../ports/runtime.ts';
 import { isHere } from './container-ports.ts';
 import { ContainerUser } from './container-user.ts';
-import { type EngineCalls, parseReply, readRefusal, succeeded } from './engine-http.ts';
-import { containerSchema, pathStatSchema } from './engine-schemas.ts';
+import { type EngineCalls, parseReply, readRefusal, succeeded } from './engine/engine-http.ts';
+import { containerSchema, pathStatSchema } from './engine/engine-schemas.ts';
 
 const configSchema = z.looseObject({
   HostConfig: z.looseObject({ CapDrop: z.nullish(z.array(z.string())) }),

@@ -5,14 +5,14 @@
  */
 import { addAbortSignal, type Duplex, Readable } from 'node:stream';
 import { sleep } from '../../async/sleep.ts';
-import type { TerminalSize } from '../../core/model/debug.ts';
+import type { TerminalSize } from '../../features/debug/core/schema.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { CommandRequest, RunningCommand, RuntimeExit } from '../../ports/runtime.ts';
 import { containerExit } from './container-exit.ts';
 import { isHere } from './container-ports.ts';
-import type { EngineExecs } from './engine-execs.ts';
-import type { InspectedExec } from './engine-schemas.ts';
-import { LogFrames } from './log-frames.ts';
+import type { EngineExecs } from './engine/engine-execs.ts';
+import type { InspectedExec } from './engine/engine-schemas.ts';
+import { LogFrames } from './engine/log-frames.ts';
 
 /** Kills a process with all that it has started. */
 export type EndProcesses = (pid: number) => Promise<void>;

@@ -6,20 +6,20 @@
 import { createHash } from 'node:crypto';
 import * as z from 'zod/mini';
 import { must } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { serviceVariables } from '../../core/base/namespaces.ts';
-import { type ImagePullPolicy, isImageArchive } from '../../core/model/container.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { IMAGE_NAME_HINT, isImageName } from '../../core/model/image-name.ts';
-import { type Endpoint, endpointOf, endpointSchema } from '../../core/model/messages.ts';
-import { requirePath, toAbsolutePath } from '../../core/model/paths.ts';
-import { type ImageLogin, isForProgram } from '../../core/model/secrets.ts';
-import type { PortSpec, ServiceSpec } from '../../core/model/service.ts';
+import { type Endpoint, endpointOf, endpointSchema } from '../../core/model/messages/messages.ts';
+import { type ImagePullPolicy, isImageArchive } from '../../core/model/spec/container.ts';
+import { IMAGE_NAME_HINT, isImageName } from '../../core/model/spec/image-name.ts';
+import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
+import { type ImageLogin, isForProgram } from '../../core/model/spec/secrets.ts';
+import type { PortSpec, ServiceSpec } from '../../core/model/spec/service.ts';
 import type { FoundInstance, StageRequest, StartRequest } from '../../ports/runtime.ts';
 import type { SecretFolder } from '../../ports/secret-files.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import { devicesOf } from './container-devices.ts';
-import type { EngineInfo } from './engine-api.ts';
+import type { EngineInfo } from './engine/engine-api.ts';
 
 export const NODE_LABEL = 'tendril.node';
 export const INSTANCE_LABEL = 'tendril.instance';

@@ -8,8 +8,8 @@
 import { CodedError } from '../../core/model/errors.ts';
 import { type ContainerConfig, fingerprintOf, type ImageRequest } from './container-config.ts';
 import type { ContainerInstance, ContainerInstances } from './container-instances.ts';
-import type { CreateOutcome } from './engine-api.ts';
-import type { InspectedContainer } from './engine-schemas.ts';
+import type { CreateOutcome } from './engine/engine-api.ts';
+import type { InspectedContainer } from './engine/engine-schemas.ts';
 import { parseImageReference } from './image-reference.ts';
 import type { ImageTransfers, ImageTransfersComponents } from './image-transfers.ts';
 import type { ImageVolumes } from './image-volumes.ts';

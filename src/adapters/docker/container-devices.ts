@@ -1,5 +1,5 @@
 /** The devices of a container, as fields of its `HostConfig`. */
-import { requirePath } from '../../core/model/paths.ts';
+import { requirePath } from '../../core/model/spec/paths.ts';
 import type { Device } from '../../ports/devices.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** Writes the files that a service declares into its container. */
-import { partsOf, requirePath } from '../../core/model/paths.ts';
-import type { InstanceFile } from '../../core/model/service.ts';
-import type { EngineApi } from './engine-api.ts';
+import { partsOf, requirePath } from '../../core/model/spec/paths.ts';
+import type { InstanceFile } from '../../core/model/spec/service.ts';
+import type { EngineApi } from './engine/engine-api.ts';
 
 export class ContainerFiles {
   readonly #engine: EngineApi;

@@ -6,7 +6,7 @@
  *       capability, privilege or network beyond the request.
  */
 import * as z from 'zod/mini';
-import { toAbsolutePath } from '../../core/model/paths.ts';
+import { toAbsolutePath } from '../../core/model/spec/paths.ts';
 
 const listOf = <Item extends z.core.$ZodType>(item: Item) => z.nullish(z.array(item));
 

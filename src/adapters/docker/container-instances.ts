@@ -8,7 +8,7 @@
  *      proves nothing.
  */
 import { CodedError } from '../../core/model/errors.ts';
-import type { Endpoint } from '../../core/model/messages.ts';
+import type { Endpoint } from '../../core/model/messages/messages.ts';
 import type { RuntimeExit } from '../../ports/runtime.ts';
 import {
   type ContainerLabels,
@@ -18,7 +18,7 @@ import {
   NODE_LABEL,
 } from './container-config.ts';
 import { CONTAINER_GONE, containerExit, KILLED_EXIT_CODE, runs } from './container-exit.ts';
-import type { EngineApi, EngineEvent } from './engine-api.ts';
+import type { EngineApi, EngineEvent } from './engine/engine-api.ts';
 
 export interface ContainerInstance {
   readonly id: string;

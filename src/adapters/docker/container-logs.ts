@@ -6,7 +6,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import { runs } from './container-exit.ts';
 import { type ContainerInstances, toSeconds } from './container-instances.ts';
-import type { EngineApi } from './engine-api.ts';
+import type { EngineApi } from './engine/engine-api.ts';
 import type { InstanceQueue } from './instance-queue.ts';
 
 type Container = NonNullable<Awaited<ReturnType<EngineApi['inspectContainer']>>>;

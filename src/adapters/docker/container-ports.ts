@@ -3,11 +3,11 @@
  * proxy listens outside before the program does.
  */
 import { readFileSync } from 'node:fs';
-import type { Endpoint } from '../../core/model/messages.ts';
-import type { PortSpec } from '../../core/model/service.ts';
+import type { Endpoint } from '../../core/model/messages/messages.ts';
+import type { PortSpec } from '../../core/model/spec/service.ts';
 import type { ContainerClient } from '../../ports/network-rules.ts';
 import type { ListeningProcess } from '../../ports/runtime.ts';
-import type { InspectedContainer } from './engine-schemas.ts';
+import type { InspectedContainer } from './engine/engine-schemas.ts';
 
 /**
  * Returns the TCP ports on which programs listen in the network namespace of a process; null when

@@ -7,7 +7,7 @@ import { volumeConformance } from '../../../test/conformance/container-volumes.t
 import { runtimeConformance } from '../../../test/conformance/runtime.ts';
 import { type DockerRig, startDockerRig } from '../../../test/rig/docker.ts';
 import { Network } from '../../../test/rig/network.ts';
-import { serviceSpecSchema } from '../../core/model/service.ts';
+import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { FileStore } from '../file-store/store.ts';
 import { FileVolumeFolders } from '../native/volume-folders.ts';
 import { ContainerRuntime } from './container-runtime.ts';

@@ -21,9 +21,9 @@
 import { isIPv4 } from 'node:net';
 import { assert } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { Assignment, Endpoint } from '../../core/model/messages.ts';
-import { requirePath } from '../../core/model/paths.ts';
-import type { InstanceFile, PortSpec } from '../../core/model/service.ts';
+import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
+import { requirePath } from '../../core/model/spec/paths.ts';
+import type { InstanceFile, PortSpec } from '../../core/model/spec/service.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type {
   CommandRequest,
@@ -59,10 +59,10 @@ import {
   type ListeningPorts,
   listeningProcessOf,
 } from './container-ports.ts';
-import { EngineApi, type EngineInfo } from './engine-api.ts';
-import { EngineExecs } from './engine-execs.ts';
-import { engineSocketPath } from './engine-socket.ts';
-import { EngineWatch } from './engine-watch.ts';
+import { EngineApi, type EngineInfo } from './engine/engine-api.ts';
+import { EngineExecs } from './engine/engine-execs.ts';
+import { engineSocketPath } from './engine/engine-socket.ts';
+import { EngineWatch } from './engine/engine-watch.ts';
 import { ImageVolumes } from './image-volumes.ts';
 import { InstanceQueue } from './instance-queue.ts';
 import type { PulledImages } from './pulled-images.ts';

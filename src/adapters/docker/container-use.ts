@@ -3,7 +3,7 @@
 import * as z from 'zod/mini';
 import type { InstanceUse, WritablePlace } from '../../ports/runtime.ts';
 import { IMAGE_VOLUMES_LABEL } from './container-config.ts';
-import { type EngineCalls, parseReply, succeeded } from './engine-http.ts';
+import { type EngineCalls, parseReply, succeeded } from './engine/engine-http.ts';
 
 const amount = z._default(z.number(), 0);
 

@@ -1,10 +1,10 @@
 /** The volumes of a container that depend on its image. */
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { findPathProblem, toAbsolutePath } from '../../core/model/paths.ts';
+import { findPathProblem, toAbsolutePath } from '../../core/model/spec/paths.ts';
 import { type ContainerConfig, withImageVolumes } from './container-config.ts';
-import type { EngineApi } from './engine-api.ts';
-import type { InspectedImage } from './engine-schemas.ts';
+import type { EngineApi } from './engine/engine-api.ts';
+import type { InspectedImage } from './engine/engine-schemas.ts';
 import type { ImageVolumes } from './image-volumes.ts';
 import { fillVolume } from './volume-filler.ts';
 

@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest
 import { until } from '../../../test/conformance/runtime-node.ts';
 import { type DockerRig, startDockerRig } from '../../../test/rig/docker.ts';
 import { type RegistryRig, startRegistryRig } from '../../../test/rig/registry.ts';
-import { serviceSpecSchema } from '../../core/model/service.ts';
+import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { silentLogger } from '../../ports/logger.ts';
 import { VirtualClock } from '../memory/clock.ts';
 import { MemoryDisk } from '../memory/disk.ts';

@@ -7,8 +7,8 @@
 import { ClockProbation } from '../../core/base/deadlines.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
-import { EngineApi } from './engine-api.ts';
-import { engineSocketPath } from './engine-socket.ts';
+import { EngineApi } from './engine/engine-api.ts';
+import { engineSocketPath } from './engine/engine-socket.ts';
 import type { PulledImage, PulledImages } from './pulled-images.ts';
 
 const CHECK_MS = 3_600_000;

@@ -10,7 +10,7 @@ import { createHash } from 'node:crypto';
 import { chmod, mkdir, readdir, rename, stat, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
-import { partsOf } from '../../core/model/paths.ts';
+import { partsOf } from '../../core/model/spec/paths.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 

@@ -1,8 +1,8 @@
 /** What the container runtime gets from this machine, for its tests. */
 import { MemoryDisk } from '../memory/disk.ts';
 import { MemoryStore } from '../memory/store.ts';
-import { Listeners } from '../native/listeners.ts';
-import { endProcesses } from '../native/process-tree.ts';
+import { Listeners } from '../native/linux/listeners.ts';
+import { endProcesses } from '../native/linux/process-tree.ts';
 import { systemClock } from '../system-clock/clock.ts';
 import type { ContainerRuntimeComponents } from './container-runtime.ts';
 import { PulledImages } from './pulled-images.ts';

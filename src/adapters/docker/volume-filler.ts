@@ -9,8 +9,8 @@ import { chmod, mkdir, open, opendir, readdir, rename, rm, stat } from 'node:fs/
 import { dirname, join } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
-import type { EngineApi } from './engine-api.ts';
-import { found, succeeded } from './engine-http.ts';
+import type { EngineApi } from './engine/engine-api.ts';
+import { found, succeeded } from './engine/engine-http.ts';
 
 export interface FillRequest {
   /** The id of the image. */

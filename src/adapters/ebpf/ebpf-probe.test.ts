@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { describeLatencyProbe } from '../../../test/conformance/latency-probe.ts';
 import { buildProgram, runProgram } from '../../../test/rig/child-program.ts';
 import { until } from '../../../test/rig/until.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { EbpfLatencyProbe } from './ebpf-probe.ts';
 import { bpf, bpfAttributes, openCgroupRoot } from './kernel.ts';
 

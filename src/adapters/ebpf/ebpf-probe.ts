@@ -7,7 +7,7 @@
  * of version 2. The kernel removes the program and its maps when this process closes them or ends.
  */
 import { closeSync } from 'node:fs';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type {
   LatencyProbe,

@@ -1,6 +1,6 @@
 /** The maps through which the eBPF program sends the state of connections to this process. */
 import { closeSync } from 'node:fs';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { bpf, bpfAttributes, cookieAt, SystemCallError } from './kernel.ts';
 import {
   CONNECTION_BYTES,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { parseEtcdAddress } from './address.ts';
 
 describe('the address of a log in etcd', () => {

@@ -1,6 +1,6 @@
 /** The address of a log in etcd: `etcd://HOST:PORT[,HOST:PORT]/NAME`, or `etcds://` for TLS. */
 import { isName } from '../../core/base/ids.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 
 export interface EtcdEndpoint {

@@ -7,7 +7,7 @@
 
 import { sleep } from '../../async/sleep.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { ProposalFate } from '../../core/model/leadership.ts';
+import type { ProposalFate } from '../../core/model/messages/leadership.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { isExpected, isRefusal } from './etcd-error.ts';
 import type { LeaderLease } from './leader-lease.ts';

@@ -5,7 +5,7 @@
  */
 
 import { sleep } from '../../async/sleep.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { isExpected, isTrouble } from './etcd-error.ts';
 import { retryDelayMs } from './retry-delay.ts';

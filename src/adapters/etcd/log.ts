@@ -16,10 +16,10 @@
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { sleep } from '../../async/sleep.ts';
 import { assert, must } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { ProposalQueue } from '../../core/log/proposal-queue.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { Leadership, ProposalFate } from '../../core/model/leadership.ts';
+import type { Leadership, ProposalFate } from '../../core/model/messages/leadership.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log, LogListener } from '../../ports/log.ts';
 import { append } from './appender.ts';

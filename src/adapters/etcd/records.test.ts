@@ -1,7 +1,7 @@
 /** Tests that records return all entries, and that damage is detected. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Proposal } from '../../core/log/proposal-queue.ts';
 import type { LogEntry } from '../../ports/log.ts';
 import { type Append, packAppends, RecordReader, termOf } from './records.ts';

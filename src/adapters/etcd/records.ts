@@ -20,7 +20,7 @@
  */
 import { crc32 } from 'node:zlib';
 import { must } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Proposal } from '../../core/log/proposal-queue.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { LogEntry } from '../../ports/log.ts';

@@ -4,7 +4,7 @@
  */
 
 import { sleep } from '../../async/sleep.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LogEntry } from '../../ports/log.ts';

@@ -5,7 +5,7 @@
  */
 import { crc32 } from 'node:zlib';
 import { sleep } from '../../async/sleep.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { isExpected, isRefusal } from './etcd-error.ts';
 import type { LeaderLease } from './leader-lease.ts';

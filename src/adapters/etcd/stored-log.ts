@@ -4,7 +4,7 @@
 import { crc32 } from 'node:zlib';
 import * as z from 'zod/mini';
 import { must } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Keys } from './keys.ts';

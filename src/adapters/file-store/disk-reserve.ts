@@ -12,7 +12,7 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { freeBytesOf } from '../../core/base/free-space.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 
 const PIECE_BYTES = 256 * 1024;

@@ -2,8 +2,8 @@ import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { limits } from '../../core/base/limits.ts';
-import type { EventView } from '../../core/model/views.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import type { EventView } from '../../core/model/views/views.ts';
 import { EventFile } from './event-file.ts';
 
 let directory: string;

@@ -6,9 +6,9 @@
 import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { tolerant } from '../../core/model/compatibility.ts';
-import { type EventView, eventViewSchema } from '../../core/model/views.ts';
+import { type EventView, eventViewSchema } from '../../core/model/views/views.ts';
 import { readWhole, replaceFile } from './files.ts';
 
 const FILE = 'events.jsonl';

@@ -6,7 +6,7 @@
  */
 import { readdir, rename, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { NodeFiles } from '../../ports/node-files.ts';
 import type { SecretFiles } from '../../ports/secret-files.ts';
 import {

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 

@@ -1,7 +1,7 @@
 /** Stores the documents of a node as files in one directory. */
 import { join, resolve } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { assertDocumentName, checkDocumentSize, type Store } from '../../ports/store.ts';
 import { makePrivateDirectory, readWhole, removeFile, replaceFile } from './files.ts';
 

@@ -1,6 +1,6 @@
 /** Reads a log from LevelDB and finds damage before any entry is applied. */
 import type { ClassicLevel } from 'classic-level';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { RaftSnapshotRecord } from './raft-records.ts';
 import { decodeValue, FORMAT_KEY, FORMAT_VERSION, PIECE_RANGE, pieceKey } from './records.ts';

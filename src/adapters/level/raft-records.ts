@@ -3,7 +3,7 @@
  * its data; others are JSON.
  */
 import * as z from 'zod/mini';
-import { REPLICA_ROLES } from '../../core/model/replicas.ts';
+import { REPLICA_ROLES } from '../../core/model/views/replicas.ts';
 import type { HardState } from '../../core/raft/contract.ts';
 import type { RaftEntry, SnapshotMetadata } from '../../core/raft/messages.ts';
 import { corrupt, type LogDatabase } from './load.ts';

@@ -12,7 +12,7 @@ import { type Hooks, LogRecorder } from '../../../test/conformance/log-recorder.
 import { buildProgram, runProgram } from '../../../test/rig/child-program.ts';
 import { aloneOn } from '../../../test/rig/lone-replica.ts';
 import { must } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { integerBetween, Prng } from '../../core/base/prng.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Log } from '../../ports/log.ts';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import type { StoredBlob } from '../../core/artifacts/make-room.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import type { StoredBlob } from '../../features/artifacts/core/eviction.ts';
 import type { BlobDraft, BlobStore } from '../../ports/blob-store.ts';
 import type { Clock } from '../../ports/clock.ts';
 

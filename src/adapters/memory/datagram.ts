@@ -3,7 +3,7 @@
  * seed. The network loses datagrams, delays each by another time, and can be cut between members.
  */
 import { assert } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { chance, type Random } from '../../core/base/prng.ts';
 import { MemberList } from '../../core/swim/member-list.ts';
 import type { Clock } from '../../ports/clock.ts';

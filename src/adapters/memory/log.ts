@@ -6,7 +6,7 @@
 import { assert } from '../../core/base/assert.ts';
 import { type Proposal, ProposalQueue } from '../../core/log/proposal-queue.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { ALONE } from '../../core/model/leadership.ts';
+import { ALONE } from '../../core/model/messages/leadership.ts';
 import type { Log, LogListener } from '../../ports/log.ts';
 import type { DiskAttachment, DiskContent, MemoryDisk } from './disk.ts';
 

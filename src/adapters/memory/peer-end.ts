@@ -1,7 +1,7 @@
 /** A replica's side of its links in the simulated network (peer-link.ts). */
 import { assert } from '../../core/base/assert.ts';
 import { backOffMs } from '../../core/base/back-off.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Membership, ReplicaId } from '../../core/raft/membership.ts';
 import { NextWay } from '../../core/raft/next-way.ts';
 import type { PeerLink, PeerListener } from '../../ports/peer-link.ts';

@@ -15,7 +15,7 @@
  *  - `sever`: two replicas never reach each other. A third one passes their connection on.
  */
 import { assert } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { integerBetween, type Random } from '../../core/base/prng.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
 import type { Clock } from '../../ports/clock.ts';

@@ -4,7 +4,7 @@
  * of its disk. After a crash it makes no more calls.
  */
 import { assert, must } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { HardState, RestoredReplica } from '../../core/raft/contract.ts';
 import type { RaftEntry, SnapshotMetadata } from '../../core/raft/messages.ts';

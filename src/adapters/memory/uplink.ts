@@ -2,7 +2,7 @@
  * An uplink without a network, for an orchestrator and an agent in one process, and for simulation.
  * Messages are passed without a copy, so neither side may change them afterwards.
  */
-import type { DownMessage, UpMessage } from '../../core/model/messages.ts';
+import type { DownMessage, UpMessage } from '../../core/model/messages/messages.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Downlink, DownlinkListener, Uplink, UplinkListener } from '../../ports/uplink.ts';
 

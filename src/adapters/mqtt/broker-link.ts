@@ -16,7 +16,7 @@
  */
 import { MqttClient } from 'mqtt';
 import type { Addresses, NextAddress } from '../../core/base/addresses.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { type BrokerTransport, openTransport, parseAddress, type TlsOptions } from './transport.ts';
 

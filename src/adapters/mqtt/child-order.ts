@@ -3,7 +3,7 @@
  * deliver a message twice, and a broker that is full or was restarted loses messages. Sessions
  * begin with a hello and number their reports, so duplicates and gaps are detected.
  */
-import type { UpMessage } from '../../core/model/messages.ts';
+import type { UpMessage } from '../../core/model/messages/messages.ts';
 
 /** `broken`: a message is missing. The session must end and begin again with a hello. */
 export type SequenceVerdict = 'begins' | 'follows' | 'duplicate' | 'broken';

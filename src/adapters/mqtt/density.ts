@@ -2,7 +2,7 @@
  * Detects messages with far more lists and objects for their length than any valid one. Parsing
  * such a message takes thirty times its size in memory.
  */
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;

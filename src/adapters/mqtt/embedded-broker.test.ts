@@ -11,7 +11,7 @@ import { Certificates } from '../../../test/rig/certificates.ts';
 import { EventRecorder } from '../../../test/rig/event-recorder.ts';
 import { TcpProxy } from '../../../test/rig/tcp-proxy.ts';
 import { until } from '../../../test/rig/until.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { systemClock } from '../system-clock/clock.ts';
 import type { ChildIdentity } from '../tls/dial.ts';
 import { dialOptions } from '../tls/dial.ts';

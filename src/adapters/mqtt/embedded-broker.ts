@@ -29,9 +29,9 @@ import {
 } from 'aedes';
 import mqttPacket from 'mqtt-packet';
 import { type WebSocket, WebSocketServer } from 'ws';
-import { limits } from '../../core/base/limits.ts';
-import type { ChildPeer } from '../../core/model/membership.ts';
-import { type DownMessage, upMessageSchema } from '../../core/model/messages.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import type { ChildPeer } from '../../core/model/messages/membership.ts';
+import { type DownMessage, upMessageSchema } from '../../core/model/messages/messages.ts';
 import type { Downlink, DownlinkListener } from '../../ports/uplink.ts';
 import { ChildOrder } from './child-order.ts';
 import { FanOut } from './fan-out.ts';

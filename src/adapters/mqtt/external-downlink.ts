@@ -10,7 +10,11 @@
  */
 import { Addresses } from '../../core/base/addresses.ts';
 import type { Random } from '../../core/base/prng.ts';
-import { type DownMessage, type UpMessage, upMessageSchema } from '../../core/model/messages.ts';
+import {
+  type DownMessage,
+  type UpMessage,
+  upMessageSchema,
+} from '../../core/model/messages/messages.ts';
 import type { Downlink, DownlinkListener } from '../../ports/uplink.ts';
 import { BrokerLink, type BrokerLinkComponents } from './broker-link.ts';
 import { ChildOrder } from './child-order.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { downMessageSchema, upMessageSchema } from '../../core/model/messages.ts';
+import { downMessageSchema, upMessageSchema } from '../../core/model/messages/messages.ts';
 import { summary } from '../../core/orchestrator/testing/site.ts';
 import { decode, newCounters } from './payload.ts';
 

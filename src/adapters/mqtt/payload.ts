@@ -1,7 +1,11 @@
 /** Encodes and decodes messages as JSON, and counts them. */
 import type * as z from 'zod/mini';
-import { limits } from '../../core/base/limits.ts';
-import { type DownMessage, encodeMessage, type UpMessage } from '../../core/model/messages.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import {
+  type DownMessage,
+  encodeMessage,
+  type UpMessage,
+} from '../../core/model/messages/messages.ts';
 import { isTooDense } from './density.ts';
 
 /** Totals since the start, for metrics. Bytes are those of the payloads. */

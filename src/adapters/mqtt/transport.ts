@@ -8,10 +8,10 @@ import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { WebSocket } from 'ws';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { isServerAddress } from '../../core/base/urls.ts';
 import { CodedError, ERRORS, type ErrorCode } from '../../core/model/errors.ts';
-import { LEADER_HEADER } from '../../core/model/leadership.ts';
+import { LEADER_HEADER } from '../../core/model/messages/leadership.ts';
 import { streamOf } from './web-socket-stream.ts';
 
 /** The authority, the client's certificate and key, and the check of the server's identity. */

@@ -7,7 +7,11 @@
 import * as z from 'zod/mini';
 import type { Addresses } from '../../core/base/addresses.ts';
 import { boundedString } from '../../core/base/length-checks.ts';
-import { type DownMessage, downMessageSchema, type UpMessage } from '../../core/model/messages.ts';
+import {
+  type DownMessage,
+  downMessageSchema,
+  type UpMessage,
+} from '../../core/model/messages/messages.ts';
 import type { Uplink, UplinkListener } from '../../ports/uplink.ts';
 import { BrokerLink, type BrokerLinkComponents } from './broker-link.ts';
 import { decode, encode, newCounters, type UplinkCounters, type Warn } from './payload.ts';

@@ -1,7 +1,7 @@
 import type { Detection } from '../../ports/runtime.ts';
-import { detectProtection } from './isolation.ts';
 import type { Launcher } from './launcher.ts';
-import { probeUser } from './service-user.ts';
+import { detectProtection } from './linux/isolation.ts';
+import { probeUser } from './linux/service-user.ts';
 
 /** Whether this machine can run the instances of the launcher, and how it confines them. */
 export async function detectLauncher(

@@ -4,7 +4,7 @@
  */
 
 import { serviceVariables } from '../../core/base/namespaces.ts';
-import type { RuntimeName } from '../../core/model/service.ts';
+import type { RuntimeName } from '../../core/model/spec/service.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
 import type { RunAs } from './launcher.ts';
 

@@ -4,7 +4,7 @@
  */
 import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
-import { RingBuffer } from '../../core/base/ring-buffer.ts';
+import { RingBuffer } from '../../core/base/collections/ring-buffer.ts';
 import type { HostPorts } from '../../ports/host-ports.ts';
 
 const REMEMBERED = 256;

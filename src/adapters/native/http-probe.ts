@@ -3,7 +3,7 @@
  * network does not look like a lost program.
  */
 import { request } from 'node:http';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { HttpProbe } from '../../ports/http-probe.ts';

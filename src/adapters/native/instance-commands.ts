@@ -2,8 +2,8 @@
 import type { ChildProcess } from 'node:child_process';
 import { PassThrough, pipeline, type Readable } from 'node:stream';
 import { CodedError } from '../../core/model/errors.ts';
-import type { Assignment } from '../../core/model/messages.ts';
-import { explainInability } from '../../core/model/runtime-abilities.ts';
+import type { Assignment } from '../../core/model/messages/messages.ts';
+import { explainInability } from '../../core/model/spec/runtime-abilities.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type {
   CommandRequest,
@@ -11,15 +11,15 @@ import type {
   RunningCommand,
   RuntimeExit,
 } from '../../ports/runtime.ts';
-import { cgroupMembers, createInnerGroup, innerGroups, removeInnerGroup } from './cgroup.ts';
 import { instanceEnvironment } from './environment.ts';
-import { chainTo } from './exec-chain.ts';
-import { findProgram } from './executable.ts';
 import { hostsFileOf } from './hosts-file.ts';
 import type { NativeInstance } from './instance.ts';
-import type { Isolation } from './isolation.ts';
-import { signalProcess } from './proc.ts';
-import { endProcessTree, killProcessTree, type ProcessTree } from './process-tree.ts';
+import { cgroupMembers, createInnerGroup, innerGroups, removeInnerGroup } from './linux/cgroup.ts';
+import { chainTo } from './linux/exec-chain.ts';
+import { findProgram } from './linux/executable.ts';
+import type { Isolation } from './linux/isolation.ts';
+import { signalProcess } from './linux/proc.ts';
+import { endProcessTree, killProcessTree, type ProcessTree } from './linux/process-tree.ts';
 import { execute, exitOf, type ProcessScope, runOf, startFailure } from './run.ts';
 
 export class InstanceCommands {
@@ -53,7 +53,7 @@ export class InstanceCommands {
     const launch = findProgram(command, spec, runAs);
     if (streams?.terminal) {
       findProgram(['script'], spec, runAs);
-      const { startInTerminal } = await import('./terminal.ts');
+      const { startInTerminal } = await import('./linux/terminal.ts');
       const start = (inner: CommandRequest) => this.start(instance, assignment, inner);
       return startInTerminal(start, request, streams, streams.terminal);
     }

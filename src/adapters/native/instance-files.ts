@@ -17,8 +17,8 @@ import {
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { partsOf, requirePath, type SafePath } from '../../core/model/paths.ts';
-import type { InstanceFile } from '../../core/model/service.ts';
+import { partsOf, requirePath, type SafePath } from '../../core/model/spec/paths.ts';
+import type { InstanceFile } from '../../core/model/spec/service.ts';
 import type { InstanceSecrets } from '../../ports/runtime.ts';
 import type { FileOwner } from '../../ports/secret-files.ts';
 import { fileFailure, ioErrorCode } from './io-errors.ts';

@@ -1,8 +1,8 @@
-import type { PortSpec } from '../../core/model/service.ts';
+import type { PortSpec } from '../../core/model/spec/service.ts';
 import type { ListeningProcess } from '../../ports/runtime.ts';
 import type { NativeInstance } from './instance.ts';
 import type { Launcher } from './launcher.ts';
-import type { Listeners } from './listeners.ts';
+import type { Listeners } from './linux/listeners.ts';
 import { isAlive } from './run.ts';
 
 /** The ports on which the instance does not listen. None if that cannot be seen. */

@@ -3,11 +3,9 @@ import type { ChildProcess } from 'node:child_process';
 import { chmodSync, closeSync, fchmodSync, fchownSync, mkdirSync } from 'node:fs';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { must } from '../../core/base/assert.ts';
-import { type Endpoint, endpointOf } from '../../core/model/messages.ts';
+import { type Endpoint, endpointOf } from '../../core/model/messages/messages.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
-import type { Cgroups } from './cgroup.ts';
 import { instanceEnvironment } from './environment.ts';
-import { chainTo } from './exec-chain.ts';
 import { createExitFile } from './exit-file.ts';
 import { hostsFileOf, writeHostsFile } from './hosts-file.ts';
 import type { NativeInstance } from './instance.ts';
@@ -15,9 +13,11 @@ import { provideArtifacts } from './instance-artifacts.ts';
 import { writeInstanceFiles } from './instance-files.ts';
 import { provideVolumes } from './instance-volumes.ts';
 import { fileFailure } from './io-errors.ts';
-import { changeOwner, type Isolation } from './isolation.ts';
 import type { Launcher, RunAs } from './launcher.ts';
-import type { ProcessKiller } from './process-killer.ts';
+import type { Cgroups } from './linux/cgroup.ts';
+import { chainTo } from './linux/exec-chain.ts';
+import { changeOwner, type Isolation } from './linux/isolation.ts';
+import type { ProcessKiller } from './linux/process-killer.ts';
 import { execute, type ProcessScope, startFailure } from './run.ts';
 
 /** Binding a lower port takes a capability: ip(7), ip_unprivileged_port_start. */

@@ -1,6 +1,6 @@
 /** Adds up what the processes of an instance use (R17 of ports/runtime.ts). */
 import type { InstanceUse } from '../../ports/runtime.ts';
-import { readOrNull } from './proc.ts';
+import { readOrNull } from './linux/proc.ts';
 import { type InstanceRun, isAlive, membersOf } from './run.ts';
 
 /** Linux reports times in hundredths of a second (USER_HZ), whatever its own frequency is. */

@@ -3,8 +3,8 @@ import { chmodSync, chownSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import { linkInWorkFolder } from './instance-files.ts';
-import { changeOwner } from './isolation.ts';
 import type { InstanceFolders, RunAs } from './launcher.ts';
+import { changeOwner } from './linux/isolation.ts';
 
 export async function provideVolumes(
   volumes: readonly PlacedVolume[],

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { limits } from '../../core/base/limits.ts';
-import type { Endpoint } from '../../core/model/messages.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import type { Endpoint } from '../../core/model/messages/messages.ts';
 import type { FoundInstance, LogQuery, RuntimeExit } from '../../ports/runtime.ts';
 import type { InstanceFolders } from './launcher.ts';
-import { LogFile } from './log-file.ts';
-import { bootId } from './proc.ts';
+import { bootId } from './linux/proc.ts';
+import { LogFile } from './logs/log-file.ts';
 import { writeRecord } from './record.ts';
 import type { InstanceRun } from './run.ts';
 

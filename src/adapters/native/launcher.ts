@@ -1,9 +1,9 @@
-import type { Assignment } from '../../core/model/messages.ts';
-import type { PortSpec, RuntimeName } from '../../core/model/service.ts';
+import type { Assignment } from '../../core/model/messages/messages.ts';
+import type { PortSpec, RuntimeName } from '../../core/model/spec/service.ts';
 import type { Detection, RuntimeExit, StartRequest } from '../../ports/runtime.ts';
-import type { FileView } from './executable.ts';
 import type { NativeInstance } from './instance.ts';
-import type { ServiceUser } from './service-user.ts';
+import type { FileView } from './linux/executable.ts';
+import type { ServiceUser } from './linux/service-user.ts';
 
 /** A checked command. Its paths are absolute, and those inside the instance's mount namespace. */
 export interface Launch {

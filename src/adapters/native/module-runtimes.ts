@@ -17,6 +17,6 @@ export function createJavaScriptRuntime(components: NativeComponents, init: Nati
 
 /** For services. Tasks have warm processes: wasm-tasks.ts. */
 export function createWasmRuntime(components: NativeComponents, init: NativeInit): Runtime {
-  const load = async () => (await import('./wasm.ts')).prepareWasm();
+  const load = async () => (await import('./wasm/wasm.ts')).prepareWasm();
   return new NativeRuntime(lazyLauncher('wasm', detectNode, load), components, init);
 }

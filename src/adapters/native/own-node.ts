@@ -5,9 +5,9 @@
 import { constants } from 'node:fs';
 import { chmod, copyFile, rename } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { findExecutable } from './executable.ts';
 import { fileFailure } from './io-errors.ts';
 import type { RunAs } from './launcher.ts';
+import { findExecutable } from './linux/executable.ts';
 
 /** No instance has this id. */
 const COPY = '.node';

@@ -1,10 +1,10 @@
 /** The runtime `process`: any program that is installed on the node. */
 import { release } from 'node:os';
 import { assert } from '../../core/base/assert.ts';
-import type { Assignment } from '../../core/model/messages.ts';
+import type { Assignment } from '../../core/model/messages/messages.ts';
 import type { Detection, Runtime } from '../../ports/runtime.ts';
-import { findProgram } from './executable.ts';
 import type { Launch, Launcher, RunAs } from './launcher.ts';
+import { findProgram } from './linux/executable.ts';
 import { type NativeComponents, type NativeInit, NativeRuntime } from './supervisor.ts';
 
 export function createProcessRuntime(components: NativeComponents, init: NativeInit): Runtime {

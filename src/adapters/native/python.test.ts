@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { runtimeConformance } from '../../../test/conformance/runtime.ts';
-import { serviceSpecSchema } from '../../core/model/service.ts';
+import { serviceSpecSchema } from '../../core/model/spec/service.ts';
+import { probeUser } from './linux/service-user.ts';
 import { createPythonRuntime, PythonLauncher } from './python.ts';
-import { probeUser } from './service-user.ts';
 import { clock, leftovers } from './testing.ts';
 
 const python = (...lines: string[]) => ({

@@ -3,14 +3,14 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { assert } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { Assignment } from '../../core/model/messages.ts';
+import type { Assignment } from '../../core/model/messages/messages.ts';
 import type { Detection, Runtime } from '../../ports/runtime.ts';
 import { nodeMark, nodePath } from './environment.ts';
-import { findExecutable } from './executable.ts';
-import { detectProtection, wordsToBecome } from './isolation.ts';
 import type { Launch, Launcher, RunAs } from './launcher.ts';
+import { findExecutable } from './linux/executable.ts';
+import { detectProtection, wordsToBecome } from './linux/isolation.ts';
+import { isInstanceId, probeUser, type ServiceUser } from './linux/service-user.ts';
 import { writeScript } from './script-file.ts';
-import { isInstanceId, probeUser, type ServiceUser } from './service-user.ts';
 import { type NativeComponents, type NativeInit, NativeRuntime } from './supervisor.ts';
 
 /** Scripts need Python 3.8 or later. Debian 10 has 3.7, Ubuntu 20.04 has 3.8. */

@@ -9,7 +9,7 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod/mini';
-import { endpointSchema } from '../../core/model/messages.ts';
+import { endpointSchema } from '../../core/model/messages/messages.ts';
 import { ioErrorCode } from './io-errors.ts';
 
 const recordSchema = z.object({

@@ -4,11 +4,11 @@ import { constants } from 'node:os';
 import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { RuntimeExit } from '../../ports/runtime.ts';
-import { cgroupMembers, ranOutOfMemory } from './cgroup.ts';
-import type { Chain } from './exec-chain.ts';
 import { ioErrorCode } from './io-errors.ts';
-import { findProcesses, isEnded, processesOf, readStat } from './proc.ts';
-import { isInstanceId } from './service-user.ts';
+import { cgroupMembers, ranOutOfMemory } from './linux/cgroup.ts';
+import type { Chain } from './linux/exec-chain.ts';
+import { findProcesses, isEnded, processesOf, readStat } from './linux/proc.ts';
+import { isInstanceId } from './linux/service-user.ts';
 
 const ENDED_MEANWHILE = 'ended while tendril was not running';
 const ENDED_ADOPTED = 'ended; with which code is unknown, as tendril was restarted meanwhile';

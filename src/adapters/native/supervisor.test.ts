@@ -8,10 +8,10 @@ import { promisify } from 'node:util';
 import { build } from 'esbuild';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { until } from '../../../test/conformance/runtime-node.ts';
-import { serviceSpecSchema } from '../../core/model/service.ts';
+import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
-import { Cgroups } from './cgroup.ts';
-import { isEnded, readStat } from './proc.ts';
+import { Cgroups } from './linux/cgroup.ts';
+import { isEnded, readStat } from './linux/proc.ts';
 import { createProcessRuntime } from './process.ts';
 import { clock, leftovers } from './testing.ts';
 

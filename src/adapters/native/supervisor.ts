@@ -21,8 +21,8 @@ import { mkdirSync, readdirSync } from 'node:fs';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
 import { assert, must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { Assignment, Endpoint } from '../../core/model/messages.ts';
-import type { PortSpec, RuntimeName } from '../../core/model/service.ts';
+import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
+import type { PortSpec, RuntimeName } from '../../core/model/spec/service.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type {
   CommandRequest,
@@ -35,7 +35,6 @@ import type {
   RuntimeListener,
   StartRequest,
 } from '../../ports/runtime.ts';
-import { Cgroups } from './cgroup.ts';
 import { detectLauncher } from './detect-launcher.ts';
 import { marks } from './environment.ts';
 import { leaderExit, missedExit } from './exit-file.ts';
@@ -45,12 +44,13 @@ import { writeInstanceFiles } from './instance-files.ts';
 import { closedPortsOf, listeningProcessOf } from './instance-ports.ts';
 import { InstanceStarter } from './instance-starter.ts';
 import { fileFailure } from './io-errors.ts';
-import { Isolation, type IsolationInit } from './isolation.ts';
 import type { Launcher } from './launcher.ts';
-import { Listeners } from './listeners.ts';
-import { LogChecks } from './log-checks.ts';
-import { bootId, signalProcess } from './proc.ts';
-import { ProcessKiller } from './process-killer.ts';
+import { Cgroups } from './linux/cgroup.ts';
+import { Isolation, type IsolationInit } from './linux/isolation.ts';
+import { Listeners } from './linux/listeners.ts';
+import { bootId, signalProcess } from './linux/proc.ts';
+import { ProcessKiller } from './linux/process-killer.ts';
+import { LogChecks } from './logs/log-checks.ts';
 import { readRecord } from './record.ts';
 import { removeFolder } from './remove-folder.ts';
 import { adoptedRun, type InstanceRun, isAlive, type ProcessScope, runOf } from './run.ts';

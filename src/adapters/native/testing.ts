@@ -1,9 +1,9 @@
 /** Functions for the tests of the native runtimes. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { RuntimeName } from '../../core/model/service.ts';
+import type { RuntimeName } from '../../core/model/spec/service.ts';
 import { marks } from './environment.ts';
-import { findProcesses } from './proc.ts';
+import { findProcesses } from './linux/proc.ts';
 
 export { systemClock as clock } from '../system-clock/clock.ts';
 

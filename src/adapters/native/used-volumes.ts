@@ -5,8 +5,8 @@
 import * as z from 'zod/mini';
 import { isEqual } from '../../core/base/equal.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
-import { VOLUME_PATTERN } from '../../core/model/volume.ts';
-import { VOLUME_ID_PATTERN } from '../../core/model/volume-ids.ts';
+import { VOLUME_ID_PATTERN } from '../../core/model/messages/volume-ids.ts';
+import { VOLUME_PATTERN } from '../../core/model/spec/volume.ts';
 import type { Store } from '../../ports/store.ts';
 
 const DOCUMENT = 'volumes.json';

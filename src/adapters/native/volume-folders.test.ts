@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { assignment } from '../../core/agent/testing.ts';
-import { serviceSpecSchema } from '../../core/model/service.ts';
+import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { FileStore } from '../file-store/store.ts';
 import { FileVolumeFolders } from './volume-folders.ts';
 

@@ -7,25 +7,25 @@ import { randomBytes } from 'node:crypto';
 import { chmod, mkdir, open, opendir, readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
-import { checkVolume, type VolumeOnDisk } from '../../core/agent/volume-check.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { writableFoldersOf } from '../../core/model/host-folders.ts';
-import type { Assignment } from '../../core/model/messages.ts';
-import {
-  HOST_FOLDERS,
-  isHostFolders,
-  VOLUME_PATTERN,
-  volumeOwner,
-} from '../../core/model/volume.ts';
+import type { Assignment } from '../../core/model/messages/messages.ts';
 import {
   describeWayOut,
   limitFolders,
   VOLUME_ID_PATTERN,
   type VolumeReport,
-} from '../../core/model/volume-ids.ts';
+} from '../../core/model/messages/volume-ids.ts';
+import { writableFoldersOf } from '../../core/model/spec/host-folders.ts';
+import {
+  HOST_FOLDERS,
+  isHostFolders,
+  VOLUME_PATTERN,
+  volumeOwner,
+} from '../../core/model/spec/volume.ts';
 import type { Store } from '../../ports/store.ts';
 import type { PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
+import { checkVolume, type VolumeOnDisk } from '../../services/volumes/core/volume-check.ts';
 import { fileFailure, ioErrorCode } from './io-errors.ts';
 import { removeFolder } from './remove-folder.ts';
 import { type UsedVolume, UsedVolumes } from './used-volumes.ts';

@@ -4,9 +4,9 @@
  */
 
 import { closeSync, constants, createReadStream, fstatSync, openSync } from 'node:fs';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { partsOf, requirePath, type SafePath } from '../../core/model/paths.ts';
+import { partsOf, requirePath, type SafePath } from '../../core/model/spec/paths.ts';
 import type { NativeInstance } from './instance.ts';
 import { at, openFolder } from './instance-files.ts';
 

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { errors, type JWTPayload, jwtVerify } from 'jose';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { OidcSettings, OidcUser } from '../../core/model/oidc.ts';

@@ -2,8 +2,8 @@
 import { execFile } from 'node:child_process';
 import { lstat, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { limits } from '../../core/base/limits.ts';
-import type { DiskUse } from '../../core/model/disk-use.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import type { DiskUse } from '../../core/model/messages/disk-use.ts';
 import type { WritablePlace } from '../../ports/runtime.ts';
 
 /** Relative paths begin at `directory`, the data directory. */

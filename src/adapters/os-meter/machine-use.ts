@@ -1,6 +1,6 @@
 /** Measures the CPU and the memory of the machine for `tendril top`. */
 import { cpus, totalmem } from 'node:os';
-import type { NodeTop } from '../../core/model/top.ts';
+import type { NodeTop } from '../../features/debug/core/top.ts';
 import { loadBetween, readCpuTimes, readMemoryUse } from './os-meter.ts';
 
 /** Returns a function that gives the use since this call. */

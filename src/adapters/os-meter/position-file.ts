@@ -1,7 +1,7 @@
 /** A file with the present position of a machine that moves, for example from its GPS receiver. */
 import { parsePosition } from '../../core/base/position.ts';
 import { ok, refused } from '../../core/base/result.ts';
-import type { Position } from '../../core/model/service.ts';
+import type { Position } from '../../core/model/spec/service.ts';
 import type { Logger } from '../../ports/logger.ts';
 import { ChangingFile } from './changing-file.ts';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { encodeMembership, type Membership } from '../../core/raft/membership.ts';
 import type { PeerMessage, RaftEntry, RaftMessage } from '../../core/raft/messages.ts';
 import { decodeFrame, encodeFrame } from './frames.ts';

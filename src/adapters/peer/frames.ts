@@ -17,9 +17,9 @@ import { ByteReader } from '../../core/base/byte-reader.ts';
 import { ByteWriter, INTEGER_BYTES_MAX } from '../../core/base/byte-writer.ts';
 import { isName } from '../../core/base/ids.ts';
 import { boundedString, maxItems } from '../../core/base/length-checks.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { SERVER_ADDRESS_FORM } from '../../core/base/urls.ts';
-import { REPLICA_ROLES } from '../../core/model/replicas.ts';
+import { REPLICA_ROLES } from '../../core/model/views/replicas.ts';
 import {
   decodeMembership,
   encodeMembership,

@@ -1,7 +1,7 @@
 /** Opens a WebSocket to another replica, directly or through a relay (peer-relay.ts). */
 import type { ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Replica, ReplicaId } from '../../core/raft/membership.ts';
 import { openRelayed, RelayAgent } from './peer-relay.ts';
 

@@ -5,7 +5,7 @@ import { Certificates } from '../../../test/rig/certificates.ts';
 import { PeerSite } from '../../../test/rig/peer-site.ts';
 import { until } from '../../../test/rig/until.ts';
 import { must } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
 import { type ChildIdentity, dialReplicaOptions } from '../tls/dial.ts';
 import { openPeerWebSocket } from './peer-dial.ts';

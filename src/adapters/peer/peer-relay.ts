@@ -11,7 +11,7 @@ import { Agent, request as httpsRequest } from 'node:https';
 import { connect, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { ErrorCode } from '../../core/model/errors.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
 

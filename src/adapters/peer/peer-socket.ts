@@ -11,7 +11,7 @@
  */
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { DialRank } from './dial-rank.ts';

@@ -7,7 +7,7 @@ import { Certificates } from '../../../test/rig/certificates.ts';
 import { EventRecorder } from '../../../test/rig/event-recorder.ts';
 import { PeerSite } from '../../../test/rig/peer-site.ts';
 import { throughout, until } from '../../../test/rig/until.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { type ChildIdentity, dialOptions, dialReplicaOptions } from '../tls/dial.ts';
 import { outranks, parseDialNumber } from './dial-rank.ts';
 import type { WebSocketPeerLink } from './web-socket-peer-link.ts';

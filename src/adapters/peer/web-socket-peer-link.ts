@@ -15,7 +15,7 @@ import type { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Random } from '../../core/base/prng.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';

@@ -3,7 +3,7 @@
  * same network namespace share its processes, and reads at the same time share an answer.
  */
 import { readlinkSync } from 'node:fs';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type {
   LatencyProbe,

@@ -5,22 +5,22 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ID_SOURCE } from '../../core/base/ids.ts';
-import type { BlobReference } from '../../core/model/artifact.ts';
+import { CodedError } from '../../core/model/errors.ts';
 import {
   CONNECTIONS_PATH,
   type ConnectionView,
   TUNNEL_PATH,
-} from '../../core/model/connections.ts';
-import { CodedError } from '../../core/model/errors.ts';
-import type { NodeTop } from '../../core/model/top.ts';
-import { VOLUME_PATTERN } from '../../core/model/volume.ts';
+} from '../../core/model/messages/connections.ts';
+import type { BlobReference } from '../../core/model/spec/artifact.ts';
+import { VOLUME_PATTERN } from '../../core/model/spec/volume.ts';
+import type { NodeTop } from '../../features/debug/core/top.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
-import { sendBytes, sendError } from './http-answers.ts';
+import { sendBytes, sendError } from './http-responses.ts';
 
 const LOGS_PATH = new RegExp(`^/v1/instances/(${ID_SOURCE})/logs$`);
 const TAIL_LINES_MAX = 1_000_000;
 
-/** As in core/model/top.ts, whose schemas an idle worker does not load. */
+/** As in features/debug/core/top.ts, whose schemas an idle worker does not load. */
 const TOP_PATH = '/v1/top';
 const VOLUME_PATH = /^\/v1\/volumes\/(.+)$/;
 const UPGRADE_PATH = '/v1/upgrade';

@@ -5,7 +5,7 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { Duplex } from 'node:stream';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 
 const LENGTH_BYTES = 2;

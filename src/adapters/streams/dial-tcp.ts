@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 
 /** Rejects with `unreachable`. */

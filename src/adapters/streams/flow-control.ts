@@ -5,12 +5,12 @@
 import type { Http2Session, Http2Stream } from 'node:http2';
 import { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import {
   FIRST_WINDOWS,
   type ReceiveWindows,
   resizeWindows,
-} from '../../core/connections/receive-windows.ts';
+} from '../../services/connections/core/receive-windows.ts';
 
 /** The largest write. A WebSocket sends each as one message, and messages have a limit. */
 const WRITE_BYTES = 256 * 1024;

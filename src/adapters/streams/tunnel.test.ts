@@ -5,9 +5,9 @@ import { type AddressInfo, connect, createServer as createListener } from 'node:
 import { Duplex, duplexPair } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { limits } from '../../core/base/limits.ts';
-import { KEY, SERVICE } from '../../core/model/connections.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { KEY, SERVICE } from '../../core/model/messages/connections.ts';
 import { join } from './join.ts';
 import { acceptTunnel, type StreamRequest, serveTunnel, Tunnel } from './tunnel.ts';
 

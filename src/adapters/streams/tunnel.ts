@@ -14,10 +14,10 @@ import {
   type ServerHttp2Stream,
 } from 'node:http2';
 import type { Duplex } from 'node:stream';
-import { limits } from '../../core/base/limits.ts';
-import { FIRST_WINDOWS } from '../../core/connections/receive-windows.ts';
-import { FINAL_REFUSALS, TUNNEL_PATH } from '../../core/model/connections.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError, type ErrorCode, withoutTitle } from '../../core/model/errors.ts';
+import { FINAL_REFUSALS, TUNNEL_PATH } from '../../core/model/messages/connections.ts';
+import { FIRST_WINDOWS } from '../../services/connections/core/receive-windows.ts';
 import { FlowControl } from './flow-control.ts';
 
 const PROTOCOL = 'tendril-tunnel';

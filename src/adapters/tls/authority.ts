@@ -18,9 +18,9 @@ import {
 import { isIP } from 'node:net';
 import { assert } from '../../core/base/assert.ts';
 import { isName } from '../../core/base/ids.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { ChildKind } from '../../core/model/membership.ts';
+import type { ChildKind } from '../../core/model/messages/membership.ts';
 import { isReplicaId } from '../../core/raft/membership.ts';
 import { makeKey } from './certificate-request.ts';
 import {

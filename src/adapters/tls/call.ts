@@ -10,7 +10,7 @@ import {
   CERTIFICATE_OUT_OF_DATE,
   UNTRUSTED_CERTIFICATE,
 } from '../../core/base/certificate-verdicts.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError, ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { type ChildIdentity, dialOptions, type Trust } from './dial.ts';

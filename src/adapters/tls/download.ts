@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Agent, request as httpsRequest } from 'node:https';
 import { PassThrough, pipeline } from 'node:stream';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { asCoded, type HttpsCall, optionsOf, readAnswer } from './call.ts';
 
 /** Connections are used again, because a folder can have thousands of small files. */

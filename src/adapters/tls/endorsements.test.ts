@@ -1,6 +1,6 @@
 /** Endorsements (formats/endorsements.ts), with the certificates that real authorities sign. */
 import { expect, test } from 'vitest';
-import type { ChildKind } from '../../core/model/membership.ts';
+import type { ChildKind } from '../../core/model/messages/membership.ts';
 import { endorse, leadsToCa } from '../../formats/endorsements.ts';
 import { Authority, CERTIFICATE_LIFETIME_MS, makeAuthority } from './authority.ts';
 import { makeCertificateRequest, makeKey } from './certificate-request.ts';

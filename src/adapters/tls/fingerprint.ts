@@ -1,7 +1,7 @@
 /** Fingerprints of certificates and keys, as sha256 in hexadecimal digits, and their dates. */
 import { createHash, createPublicKey, randomBytes, X509Certificate } from 'node:crypto';
 import { CodedError } from '../../core/model/errors.ts';
-import type { Validity } from '../../core/model/renewal.ts';
+import type { Validity } from '../../core/model/messages/renewal.ts';
 
 function sha256(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex');

@@ -8,7 +8,7 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { isName } from '../../core/base/ids.ts';
-import { CHILD_KINDS, type ChildKind } from '../../core/model/membership.ts';
+import { CHILD_KINDS, type ChildKind } from '../../core/model/messages/membership.ts';
 import { isReplicaId, type ReplicaId } from '../../core/raft/membership.ts';
 
 export const ORCHESTRATOR_URI = 'tendril://orchestrator';

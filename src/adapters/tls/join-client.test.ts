@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TlsSite } from '../../../test/rig/tls-site.ts';
-import type { TokenRecord } from '../../core/model/membership.ts';
+import type { TokenRecord } from '../../core/model/messages/membership.ts';
 import { call } from './call.ts';
 import { makeCertificateRequest, makeKey } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';

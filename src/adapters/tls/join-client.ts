@@ -17,10 +17,10 @@ import {
   type ReplicaJoinResponse,
   renewResponseSchema,
   replicaJoinResponseSchema,
-} from '../../core/model/join.ts';
-import type { ChildKind } from '../../core/model/membership.ts';
+} from '../../core/model/messages/join.ts';
+import type { ChildKind } from '../../core/model/messages/membership.ts';
 import { parseToken } from '../../core/model/token.ts';
-import { CLOCK_SKEW_MAX_MS } from '../../core/orchestrator/admission.ts';
+import { CLOCK_SKEW_MAX_MS } from '../../core/orchestrator/children/admission.ts';
 import { isPinnedCa } from '../../formats/pinned-ca.ts';
 import { call, type HttpsCall } from './call.ts';
 import { makeCertificateRequest } from './certificate-request.ts';

@@ -6,7 +6,7 @@ import type { RequestListener } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { rawRequest } from '../../../test/rig/raw-request.ts';
-import { FORWARDED_HEADER, LEADER_HEADER } from '../../core/model/leadership.ts';
+import { FORWARDED_HEADER, LEADER_HEADER } from '../../core/model/messages/leadership.ts';
 import { Authority, makeAuthority } from './authority.ts';
 import { makeCertificateRequest, makeKey } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';

@@ -1,6 +1,6 @@
 import { createPrivateKey, createPublicKey } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { type SealedSecrets, sealedSchema } from '../../core/model/join.ts';
+import { type SealedSecrets, sealedSchema } from '../../core/model/messages/join.ts';
 import { makeKey } from './certificate-request.ts';
 import { ChildSealer, openText, publicKeyOf } from './child-sealer.ts';
 import { keyFingerprint } from './fingerprint.ts';

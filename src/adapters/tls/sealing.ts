@@ -11,7 +11,7 @@ import {
   hkdfSync,
 } from 'node:crypto';
 import { CodedError } from '../../core/model/errors.ts';
-import type { SealedSecrets } from '../../core/model/join.ts';
+import type { SealedSecrets } from '../../core/model/messages/join.ts';
 import { decryptText, encryptText, KEY_BYTES } from './aes-gcm.ts';
 
 const PURPOSE = 'tendril sealed secret 1';

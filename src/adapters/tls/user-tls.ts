@@ -4,9 +4,12 @@
  */
 import { Duplex } from 'node:stream';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
-import { PROXY_HEADER_FIXED, PROXY_HEADER_START } from '../../core/connections/proxy-header.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { HostCertificate } from '../../core/model/secrets.ts';
+import type { HostCertificate } from '../../core/model/spec/secrets.ts';
+import {
+  PROXY_HEADER_FIXED,
+  PROXY_HEADER_START,
+} from '../../services/connections/core/proxy-header.ts';
 
 const contexts = new WeakMap<HostCertificate, SecureContext>();
 

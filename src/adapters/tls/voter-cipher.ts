@@ -5,7 +5,7 @@
  */
 import { createHmac, createPrivateKey, hkdfSync } from 'node:crypto';
 import { CodedError } from '../../core/model/errors.ts';
-import type { GossipKeySource, SecretCipher } from '../../core/model/secrets.ts';
+import type { GossipKeySource, SecretCipher } from '../../core/model/spec/secrets.ts';
 import { decryptText, encryptText, KEY_BYTES, NONCE_BYTES, TAG_BYTES } from './aes-gcm.ts';
 
 /** Half of a SHA-256. It only has to tell different values apart. */

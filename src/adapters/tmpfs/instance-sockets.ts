@@ -12,7 +12,7 @@ import { chmodSync, rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { FileOwner } from '../../ports/secret-files.ts';
 import { createHome, makeFolder, memoryFolders, removeFolders } from './memory-folders.ts';
 

@@ -24,7 +24,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
-import type { InstanceFile } from '../../core/model/service.ts';
+import type { InstanceFile } from '../../core/model/spec/service.ts';
 import type {
   FileOwner,
   SecretFiles,

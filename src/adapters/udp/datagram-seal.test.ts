@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { withLimits } from '../../core/raft/testing/small-limits.ts';
 import { MemberList } from '../../core/swim/member-list.ts';
 import type { GossipKey } from '../../ports/datagram.ts';

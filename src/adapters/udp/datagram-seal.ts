@@ -19,7 +19,7 @@ import {
   type KeyObject,
   randomBytes,
 } from 'node:crypto';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { MemberList } from '../../core/swim/member-list.ts';
 import type { GossipKey } from '../../ports/datagram.ts';
 import { ReplayWindow } from './replay-window.ts';

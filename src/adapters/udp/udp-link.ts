@@ -2,7 +2,7 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { isIPv4 } from 'node:net';
 import { assert } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 import type { MemberList } from '../../core/swim/member-list.ts';
 import type { DatagramLink, DatagramListener, GossipKey } from '../../ports/datagram.ts';

@@ -1,7 +1,7 @@
 /** Positions from a database of cities in MaxMind's format, for example GeoLite2 City. */
 import { Reader, type Response } from 'mmdb-lib';
 import { addressBytes } from '../../core/base/networks.ts';
-import type { Position } from '../../core/model/service.ts';
+import type { Position } from '../../core/model/spec/service.ts';
 import type { UserPositions } from '../../ports/user-positions.ts';
 
 export class CityDatabase implements UserPositions {

@@ -7,10 +7,10 @@
  *   2001:db8:7::/48,52.52,13.4
  *   192.168.7.20,48.14,11.58
  */
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { addressBytes } from '../../core/base/networks.ts';
 import { type Result, refused } from '../../core/base/result.ts';
-import type { Position } from '../../core/model/service.ts';
+import type { Position } from '../../core/model/spec/service.ts';
 import type { UserPositions } from '../../ports/user-positions.ts';
 
 /** Users are known by these networks only (core/base/networks.ts). */

@@ -3,10 +3,10 @@
  * it has changed. If it is broken, the positions from its last valid content stay.
  */
 import { readFile, stat } from 'node:fs/promises';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { formatBytes } from '../../core/base/quantity.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
-import type { Position } from '../../core/model/service.ts';
+import type { Position } from '../../core/model/spec/service.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { UserPositions } from '../../ports/user-positions.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterAll, expect, test } from 'vitest';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { readPackage } from './package-file.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'tendril-package-'));

@@ -4,11 +4,11 @@ import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
 import * as z from 'zod/mini';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { releaseSchema } from '../../core/model/upgrade.ts';
-import type { PackageFacts } from '../../core/upgrade/node-upgrade.ts';
+import type { PackageFacts } from '../../features/upgrades/core/node-upgrade.ts';
+import { releaseSchema } from '../../features/upgrades/core/schema.ts';
 import { readTar, segmentsOf } from '../../formats/tar.ts';
 import { PROGRAM_PATH } from './version-folders.ts';
 

@@ -2,8 +2,8 @@
 import type { Principal } from '../../core/access/principal.ts';
 import type { ResourceKind } from '../../core/kinds/kind.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
-import type { ChildKind } from '../../core/model/membership.ts';
-import type { ChildView, InstanceView, ResourceView } from '../../core/model/views.ts';
+import type { ChildKind } from '../../core/model/messages/membership.ts';
+import type { ChildView, InstanceView, ResourceView } from '../../core/model/views/views.ts';
 import type { Backend } from '../backend.ts';
 import {
   seesChild,

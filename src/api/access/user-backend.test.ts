@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import fastify from 'fastify';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { AccessIndex } from '../../core/access/access-index.ts';
-import { writeFolder } from '../../core/model/artifact.ts';
+import { writeFolder } from '../../core/model/spec/artifact.ts';
 import { begin, call, EventReader, response } from '../testing/api-rig.ts';
 import { blobOfSubject, blobPathOf, contentOf, manifestOf } from '../testing/route-cases.ts';
 import { bindingOf, startTeams, type TeamRig, TO_SITE } from '../testing/team-rig.ts';

@@ -16,22 +16,22 @@ import {
   scopeOfRun,
   scopeOfVolume,
 } from '../../core/access/scopes.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { namespaceOfId } from '../../core/base/namespaces.ts';
 import { refused } from '../../core/base/result.ts';
 import type { Declaration, ResourceKind } from '../../core/kinds/kind.ts';
-import type { Sender } from '../../core/model/audit.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { ReadingSubject } from '../../core/model/readings-view.ts';
-import type { RebalanceRequest } from '../../core/model/rebalance.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import type { RunSelection } from '../../core/model/run-view.ts';
-import type { StatusView, ViewChange } from '../../core/model/views.ts';
+import type { ReadingSubject } from '../../core/model/views/readings-view.ts';
+import type { RebalanceRequest } from '../../core/model/views/rebalance.ts';
+import type { StatusView, ViewChange } from '../../core/model/views/views.ts';
+import type { BlobAccess } from '../../features/artifacts/api/blob-access.ts';
+import type { Sender } from '../../features/audit/core/schema.ts';
+import type { RunSelection } from '../../features/tasks/core/run-view.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import type { Backend } from '../backend.ts';
 import { type ChildCall, callChild } from '../child-api.ts';
 import { refusalError } from '../errors.ts';
-import type { BlobAccess } from './blob-access.ts';
 import { forwardingHeaders } from './forwarding.ts';
 import { Listings, viewsOf } from './listings.ts';
 import { checkPermission, needsOf, scopeOfResource } from './needs.ts';

@@ -15,7 +15,7 @@ import type {
   ResourceView,
   TokenView,
   ViewChange,
-} from '../../core/model/views.ts';
+} from '../../core/model/views/views.ts';
 import { scopeOfResource } from './needs.ts';
 
 const KIND_BY_SINGULAR = new Map(KINDS.map((kind) => [kind.singular, kind]));

@@ -3,9 +3,9 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod/mini';
 import { CodedError } from '../../core/model/errors.ts';
-import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/node-use.ts';
+import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/messages/node-use.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import { type ChildView, childViewSchema } from '../../core/model/views.ts';
+import { type ChildView, childViewSchema } from '../../core/model/views/views.ts';
 import { narrow, viewsOf } from '../access/listings.ts';
 import { forwardBelow, nodesBelow, splitBelow, TOLERANT_HEADER } from '../child-clusters.ts';
 import { type Api, callSignal, type RouteContext, submit } from '../context.ts';

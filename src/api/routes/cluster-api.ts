@@ -6,7 +6,7 @@ import { isAllowed } from '../../core/access/principal.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { tolerant } from '../../core/model/compatibility.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { upgradeOrderSchema } from '../../core/model/upgrade.ts';
+import { upgradeOrderSchema } from '../../features/upgrades/core/schema.ts';
 import {
   completeUpgrade,
   isUpgrade,

@@ -4,7 +4,7 @@ import { boundedString } from '../../core/base/length-checks.ts';
 import { namespaceOfId } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { namespaceNameSchema } from '../../core/model/names.ts';
-import { instanceViewSchema } from '../../core/model/views.ts';
+import { instanceViewSchema } from '../../core/model/views/views.ts';
 import { narrow, viewsOf } from '../access/listings.ts';
 import { splitBelow } from '../child-clusters.ts';
 import { type Api, type RouteContext, submit } from '../context.ts';

@@ -1,4 +1,4 @@
-/** Joining, and renewal of certificates (core/model/join.ts has the messages). */
+/** Joining, and renewal of certificates (core/model/messages/join.ts has the messages). */
 import type { FastifyRequest } from 'fastify';
 import {
   caResponseSchema,
@@ -6,7 +6,7 @@ import {
   joinResponseSchema,
   renewRequestSchema,
   renewResponseSchema,
-} from '../../core/model/join.ts';
+} from '../../core/model/messages/join.ts';
 import type { Api, JoinService, RouteContext } from '../context.ts';
 import { authenticatedPeer, JOIN_ERRORS } from '../membership.ts';
 

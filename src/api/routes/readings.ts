@@ -1,6 +1,6 @@
 /** What nodes, clusters and services have used, by the minute (docs/how-to/dashboard.md). */
 import { CodedError } from '../../core/model/errors.ts';
-import { READINGS_PATH, readingsViewSchema } from '../../core/model/readings-view.ts';
+import { READINGS_PATH, readingsViewSchema } from '../../core/model/views/readings-view.ts';
 import type { Api } from '../context.ts';
 import { nameParamsSchema, readParamsSchema } from '../schemas.ts';
 

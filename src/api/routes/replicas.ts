@@ -10,8 +10,8 @@ import {
   replicaMoveRequestSchema,
   replicaRenewRequestSchema,
   sealedSchema,
-} from '../../core/model/join.ts';
-import { groupViewSchema } from '../../core/model/replicas.ts';
+} from '../../core/model/messages/join.ts';
+import { groupViewSchema } from '../../core/model/views/replicas.ts';
 import { type Api, type ReplicaGroup, submit } from '../context.ts';
 import { authenticatedPeer, JOIN_ERRORS } from '../membership.ts';
 import { nameParamsSchema, outcomeSchema, replicaRoleBodySchema } from '../schemas.ts';

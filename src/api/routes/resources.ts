@@ -2,7 +2,7 @@
 
 import * as z from 'zod/mini';
 import { boundedString } from '../../core/base/length-checks.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { namespaceOf } from '../../core/base/namespaces.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';

@@ -1,7 +1,7 @@
 /** Routes of services, in addition to those of all resources (resources.ts). */
 import { CodedError } from '../../core/model/errors.ts';
 import type { RequestOutcome } from '../../core/model/requests.ts';
-import { serviceUsersViewSchema } from '../../core/model/self-organising.ts';
+import { serviceUsersViewSchema } from '../../core/model/spec/self-organising.ts';
 import { type Api, submit } from '../context.ts';
 import {
   nameParamsSchema,

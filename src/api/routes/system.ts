@@ -1,6 +1,6 @@
 /** The orchestrator itself. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { statusViewSchema } from '../../core/model/views.ts';
+import { statusViewSchema } from '../../core/model/views/views.ts';
 import type { Api } from '../context.ts';
 import { healthSchema } from '../schemas.ts';
 

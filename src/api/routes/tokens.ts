@@ -1,11 +1,11 @@
 /**
- * Tokens for users, and for machines that join. src/core/orchestrator/escalation.ts decides who may
- * create and revoke which token.
+ * Tokens for users, and for machines that join. src/core/orchestrator/access/escalation.ts decides
+ * who may create and revoke which token.
  */
 import type * as z from 'zod/mini';
 import { isAllowed, ownUserOf, type Principal } from '../../core/access/principal.ts';
 import { formatDuration } from '../../core/base/duration.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { USER_TOKEN_PREFIX } from '../../core/model/token.ts';
 import { createdTokenSchema, createTokenBodySchema } from '../../core/model/token-schemas.ts';

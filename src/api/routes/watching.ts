@@ -1,7 +1,7 @@
 /** Events and changes of all other things, as lists and streams. */
 
 import { KINDS } from '../../core/kinds/registry.ts';
-import type { EventView, ViewChange } from '../../core/model/views.ts';
+import type { EventView, ViewChange } from '../../core/model/views/views.ts';
 import { viewsOf } from '../access/listings.ts';
 import type { UserBackend } from '../access/user-backend.ts';
 import type { Api, RouteContext } from '../context.ts';

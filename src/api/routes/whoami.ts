@@ -1,7 +1,7 @@
 /** Tells users who they are, and what they may do. */
 import { PERMISSIONS } from '../../core/access/permissions.ts';
 import { type Grant, isAllowed, ownUserOf, type Principal } from '../../core/access/principal.ts';
-import { type Whoami, whoamiSchema } from '../../core/model/whoami.ts';
+import { type Whoami, whoamiSchema } from '../../core/model/views/whoami.ts';
 import type { Api } from '../context.ts';
 
 export function whoamiRoute(api: Api): void {

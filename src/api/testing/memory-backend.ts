@@ -4,23 +4,21 @@ import type { Duplex, Readable } from 'node:stream';
 import { AccessIndex } from '../../core/access/access-index.ts';
 import { type Identity, type Principal, principalOfRole } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
-import type { PoolNode } from '../../core/formation/pool.ts';
 import type { Declaration, ResourceKind } from '../../core/kinds/kind.ts';
 import { rateLimitOf } from '../../core/kinds/namespace/rules.ts';
 import { kindNamed } from '../../core/kinds/registry.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
-import type { ChainVerdict, DecisionRecord } from '../../core/model/decisions.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { NodeUsageView } from '../../core/model/node-use.ts';
-import type { RebalancePlan } from '../../core/model/rebalance.ts';
+import type { NodeUsageView } from '../../core/model/messages/node-use.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
-import type { RunSelection } from '../../core/model/run-view.ts';
-import type { SecretCipher } from '../../core/model/secrets.ts';
-import type { ServiceDirectory } from '../../core/model/self-organising.ts';
-import type { ServiceSpec } from '../../core/model/service.ts';
-import { changeOf } from '../../core/model/spec-change.ts';
+import type { SecretCipher } from '../../core/model/spec/secrets.ts';
+import type { ServiceDirectory } from '../../core/model/spec/self-organising.ts';
+import type { ServiceSpec } from '../../core/model/spec/service.ts';
+import { changeOf } from '../../core/model/spec/spec-change.ts';
+import type { ChainVerdict, DecisionRecord } from '../../core/model/views/decisions.ts';
+import type { RebalancePlan } from '../../core/model/views/rebalance.ts';
 import type {
   ChildView,
   ChosenInstance,
@@ -33,15 +31,17 @@ import type {
   VersionView,
   ViewChange,
   VolumeView,
-} from '../../core/model/views.ts';
-import { apply } from '../../core/orchestrator/apply.ts';
-import { refuseEscalation } from '../../core/orchestrator/escalation.ts';
-import { operationView } from '../../core/orchestrator/operation-view.ts';
+} from '../../core/model/views/views.ts';
+import { refuseEscalation } from '../../core/orchestrator/access/escalation.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
-import { replicasOf } from '../../core/orchestrator/places.ts';
+import { apply } from '../../core/orchestrator/state/apply.ts';
 import { testInit } from '../../core/orchestrator/testing/init.ts';
-import { runViews } from '../../core/tasks/run-views.ts';
+import { operationView } from '../../features/micro-clouds/core/orchestrator/operation-view.ts';
+import type { PoolNode } from '../../features/micro-clouds/core/pool.ts';
+import type { RunSelection } from '../../features/tasks/core/run-view.ts';
+import { runViews } from '../../features/tasks/core/run-views.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
+import { replicasOf } from '../../services/reconcile/core/places.ts';
 import type { Backend, InstanceImpact } from '../backend.ts';
 
 type Outcome = Result<RequestOutcome, RequestRefusal>;

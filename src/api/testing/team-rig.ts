@@ -7,7 +7,7 @@ import { AccessIndex } from '../../core/access/access-index.ts';
 import { BUILT_IN_ROLES } from '../../core/access/permissions.ts';
 import type { BindingEntry } from '../../core/model/access.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { BlobCache } from '../../drivers/blob-cache.ts';
+import { BlobCache } from '../../features/artifacts/node/blob-cache.ts';
 import { type ApiRig, connectCluster, type RigOptions, startApi } from './api-rig.ts';
 import { ADMIN, type MemoryBackend } from './memory-backend.ts';
 import { fullNameOf, instanceOf, type Subject } from './route-cases.ts';

@@ -26,22 +26,28 @@ import {
 } from '../../api/schemas.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { encodeResource } from '../../core/kinds/registry.ts';
-import type { ConnectionView } from '../../core/model/connections.ts';
-import type { ChainVerdict, DecisionRecord } from '../../core/model/decisions.ts';
 import type { LabelChanges } from '../../core/model/labels.ts';
-import { type LogOptions, logsPath } from '../../core/model/log-options.ts';
-import type { ChildKind } from '../../core/model/membership.ts';
-import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/node-use.ts';
-import { type OperationView, operationViewSchema } from '../../core/model/operation.ts';
+import type { ConnectionView } from '../../core/model/messages/connections.ts';
+import type { ChildKind } from '../../core/model/messages/membership.ts';
+import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/messages/node-use.ts';
+import {
+  type ServiceUsersView,
+  serviceUsersViewSchema,
+} from '../../core/model/spec/self-organising.ts';
+import type { TokenRole } from '../../core/model/token.ts';
+import { createdTokenSchema } from '../../core/model/token-schemas.ts';
+import type { ChainVerdict, DecisionRecord } from '../../core/model/views/decisions.ts';
+import { type LogOptions, logsPath } from '../../core/model/views/log-options.ts';
 import {
   type RebalancePlan,
   type RebalanceRequest,
   rebalancePlanSchema,
-} from '../../core/model/rebalance.ts';
-import { type GroupView, groupViewSchema, type ReplicaRole } from '../../core/model/replicas.ts';
-import { type ServiceUsersView, serviceUsersViewSchema } from '../../core/model/self-organising.ts';
-import type { TokenRole } from '../../core/model/token.ts';
-import { createdTokenSchema } from '../../core/model/token-schemas.ts';
+} from '../../core/model/views/rebalance.ts';
+import {
+  type GroupView,
+  groupViewSchema,
+  type ReplicaRole,
+} from '../../core/model/views/replicas.ts';
 import {
   type ChildView,
   type ChosenInstance,
@@ -58,12 +64,16 @@ import {
   type TokenView,
   type VersionView,
   type VolumeView,
-} from '../../core/model/views.ts';
+} from '../../core/model/views/views.ts';
+import { BlobClient } from '../../features/artifacts/cli/blob-client.ts';
+import { ObjectClient } from '../../features/artifacts/cli/object-client.ts';
+import {
+  type OperationView,
+  operationViewSchema,
+} from '../../features/micro-clouds/core/operation.ts';
+import { RunClient } from '../../features/tasks/cli/run-client.ts';
 import { accept } from './accept.ts';
-import { BlobClient } from './blob-client.ts';
-import { ObjectClient } from './object-client.ts';
 import { joinNodePages, joinPages, type ListPage, type NamedItem, readPages } from './pages.ts';
-import { RunClient } from './run-client.ts';
 import { readServerSentEvents } from './sse.ts';
 import type { ApiTransport, StreamOptions } from './transport.ts';
 import { readChange, type WatchMessage } from './watch-messages.ts';

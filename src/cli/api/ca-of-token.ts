@@ -1,5 +1,5 @@
 /** Decides whether the command line may send a token to a server that it does not know. */
-import { caResponseSchema } from '../../core/model/join.ts';
+import { caResponseSchema } from '../../core/model/messages/join.ts';
 import { isSiteToken, isTokenOfUser } from '../../core/model/token.ts';
 import { leadsToCa } from '../../formats/endorsements.ts';
 import type { ClusterPath } from '../context/cluster-path.ts';

@@ -11,7 +11,7 @@ import {
   type ErrorDetail,
   withoutTitle,
 } from '../../core/model/errors.ts';
-import { LEADER_HEADER } from '../../core/model/leadership.ts';
+import { LEADER_HEADER } from '../../core/model/messages/leadership.ts';
 
 /** A request that was not answered with 2xx. */
 export class Failure extends Error {

@@ -6,7 +6,7 @@
  *  - The program has repeated the same text for REMEMBERED_BYTES. Then some repetitions may be
  *    missing.
  */
-import type { LogOptions } from '../../core/model/log-options.ts';
+import type { LogOptions } from '../../core/model/views/log-options.ts';
 import type { ApiClient } from './api-client.ts';
 import { Reopening, type ReopeningOptions } from './reopening.ts';
 

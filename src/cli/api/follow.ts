@@ -4,7 +4,7 @@
  * misses things that were created and deleted in between. Events are not missed, because the
  * orchestrator stores them.
  */
-import type { ViewChange } from '../../core/model/views.ts';
+import type { ViewChange } from '../../core/model/views/views.ts';
 import type { ApiClient } from './api-client.ts';
 import { Reopening, type ReopeningOptions } from './reopening.ts';
 import { ShownEvents } from './shown-events.ts';

@@ -4,9 +4,9 @@
  * events before.
  */
 
-import { limits } from '../../core/base/limits.ts';
-import { RingBuffer } from '../../core/base/ring-buffer.ts';
-import type { EventView } from '../../core/model/views.ts';
+import { RingBuffer } from '../../core/base/collections/ring-buffer.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import type { EventView } from '../../core/model/views/views.ts';
 
 /** The difference between the clocks of replicas, and between the times when they see an event. */
 const APART_MS = 2_000;

@@ -8,7 +8,7 @@ import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { unreachableMachine } from '../../../test/rig/unreachable-machine.ts';
 import { Authority, makeAuthority } from '../../adapters/tls/authority.ts';
 import { SecureServer } from '../../adapters/tls/secure-server.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { ApiTransport } from './transport.ts';
 

@@ -9,8 +9,8 @@ import {
   roleBindingViewSchema,
 } from '../../core/kinds/role-binding/schema.ts';
 import { userKind } from '../../core/kinds/user/kind.ts';
-import { API_VERSION } from '../../core/model/service.ts';
-import { type Whoami, whoamiSchema } from '../../core/model/whoami.ts';
+import { API_VERSION } from '../../core/model/spec/service.ts';
+import { type Whoami, whoamiSchema } from '../../core/model/views/whoami.ts';
 import { accept } from './accept.ts';
 import type { ApiTransport } from './transport.ts';
 

@@ -8,7 +8,7 @@ import {
   eventViewSchema,
   instanceViewSchema,
   type ViewChange,
-} from '../../core/model/views.ts';
+} from '../../core/model/views/views.ts';
 import { accept } from './accept.ts';
 
 /** A change; or `synced`, when the client has received everything that existed at the start. */

@@ -57,7 +57,9 @@ export function register(program: Command, shell: Shell): void {
         results.filter(({ kind }) => kind === wanted).map(({ name }) => name);
       const topologies = namesOf('Topology');
       if (topologies.length > 0) {
-        const { formedMessage, waitForTopologies } = await import('../wait-topologies.ts');
+        const { formedMessage, waitForTopologies } = await import(
+          '../../features/micro-clouds/cli/wait-topologies.ts'
+        );
         const options = { timeoutMs: flags.timeout, until: 'running' } as const;
         await waitForTopologies(client, shell, topologies, options);
         if (flags.output === 'text')
@@ -81,9 +83,9 @@ async function sendFiles<T>(
   paths: readonly string[],
   apply: () => Promise<T>,
 ): Promise<T> {
-  const { sendContents } = await import('../contents/send.ts');
-  const { originsOf } = await import('../contents/sources.ts');
-  const { UploadGuard } = await import('../contents/upload-guard.ts');
+  const { sendContents } = await import('../../features/artifacts/cli/send.ts');
+  const { originsOf } = await import('../../features/artifacts/cli/sources.ts');
+  const { UploadGuard } = await import('../../features/artifacts/cli/upload-guard.ts');
   const guard = await UploadGuard.open(shell, called.optsWithGlobals());
   const origins = await Promise.all(paths.map((path) => originsOf(guard, path)));
   return sendContents(blobs, shell, origins.flat(), apply);

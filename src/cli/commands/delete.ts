@@ -3,11 +3,11 @@
 import { type Command, Option } from 'commander';
 import { KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { projectOf } from '../../core/model/project.ts';
-import { HOST_FOLDERS } from '../../core/model/volume.ts';
+import { projectOf } from '../../core/model/spec/project.ts';
+import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { chooseNamespace, withClient } from '../connect.ts';
-import { kindElsewhere } from '../elsewhere.ts';
+import { kindElsewhere } from '../foreign-commands.ts';
 import {
   findKind,
   KINDS,
@@ -91,7 +91,7 @@ async function waitUntilGone(
   const { waitUntilDeleted } = await import('../wait-stopped.ts');
   await waitUntilDeleted(client, shell, namesOf('service'), timeout);
   const topologies = orphan ? [] : namesOf('topology');
-  const { waitForTopologies } = await import('../wait-topologies.ts');
+  const { waitForTopologies } = await import('../../features/micro-clouds/cli/wait-topologies.ts');
   await waitForTopologies(client, shell, topologies, { timeoutMs: timeout, until: 'gone' });
 }
 

@@ -1,10 +1,13 @@
 /** `tendril describe KIND NAME` */
 import type { Command } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
+import {
+  describeOperation,
+  describeTopology,
+} from '../../features/micro-clouds/cli/describe-topology.ts';
+import { describeRun } from '../../features/tasks/cli/describe-run.ts';
 import { withClient } from '../connect.ts';
 import { describeChild, describeInstance, describeResource, describeService } from '../describe.ts';
-import { describeRun } from '../describe-run.ts';
-import { describeOperation, describeTopology } from '../describe-topology.ts';
 import { DESCRIBABLE, type KindName, kindNames, parseReferences, resourceKind } from '../kinds.ts';
 import { fullNameIn } from '../namespaces.ts';
 import { addExamples } from '../options.ts';

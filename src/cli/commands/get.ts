@@ -1,10 +1,10 @@
 /** `tendril get KIND [NAME...]` */
 import type { Command } from 'commander';
 import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
-import { matches as matchesLabels, type Selector } from '../../core/formation/selector.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { INSTANCE_STATES } from '../../core/model/instance-state.ts';
 import type { Labels } from '../../core/model/labels.ts';
+import { matches as matchesLabels, type Selector } from '../../core/model/selector.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { withClient } from '../connect.ts';

@@ -1,7 +1,7 @@
 /** `tendril login` */
 import { type Command, InvalidArgumentError } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
-import { caResponseSchema } from '../../core/model/join.ts';
+import { caResponseSchema } from '../../core/model/messages/join.ts';
 import { oidcClientSchema } from '../../core/model/oidc.ts';
 import { accept } from '../api/accept.ts';
 import { ApiTransport } from '../api/transport.ts';

@@ -5,7 +5,7 @@ import { parseDurationMs } from '../../core/base/duration.ts';
 import { FULL_NAME_PATTERN } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { InstanceState } from '../../core/model/instance-state.ts';
-import type { LogOptions } from '../../core/model/log-options.ts';
+import type { LogOptions } from '../../core/model/views/log-options.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { followLogs } from '../api/follow-logs.ts';

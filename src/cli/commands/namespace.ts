@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { namespaceKind } from '../../core/kinds/namespace/kind.ts';
 import { namespaceSchema } from '../../core/kinds/namespace/schema.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { API_VERSION } from '../../core/model/service.ts';
+import { API_VERSION } from '../../core/model/spec/service.ts';
 import { withClient } from '../connect.ts';
 import { changeConfig } from '../context/config-file.ts';
 import { checkNamespace, chooseTarget } from '../context/target.ts';

@@ -8,7 +8,7 @@ import {
 } from '../../core/kinds/namespace/schema.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { formatQuotaAmount, QUOTA_RESOURCES } from '../../core/model/quota.ts';
-import { API_VERSION } from '../../core/model/service.ts';
+import { API_VERSION } from '../../core/model/spec/service.ts';
 import { validate } from '../../core/model/validation.ts';
 import { withClient } from '../connect.ts';
 import { refuse } from '../manifest/apply-all.ts';

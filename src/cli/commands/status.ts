@@ -1,8 +1,8 @@
 /** `tendril status` */
 import type { Command } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
-import type { GroupView } from '../../core/model/replicas.ts';
-import type { StatusView } from '../../core/model/views.ts';
+import type { GroupView } from '../../core/model/views/replicas.ts';
+import type { StatusView } from '../../core/model/views/views.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { addExamples, addOutputOption } from '../options.ts';

@@ -1,7 +1,7 @@
 /** `tendril whoami` */
 import type { Command } from 'commander';
 import { describeBinding, describeScope } from '../../core/access/describe-binding.ts';
-import type { Whoami } from '../../core/model/whoami.ts';
+import type { Whoami } from '../../core/model/views/whoami.ts';
 import { UserClient } from '../api/user-client.ts';
 import { withTransport } from '../connect.ts';
 import { addExamples, addOutputOption } from '../options.ts';

@@ -2,8 +2,8 @@
  * Converts a Docker Compose file to services, configs and secrets (docs/how-to/compose.md). It
  * follows the Compose Specification. The caller reads the files that the Compose file names.
  */
-import { PROJECT_LABEL } from '../../core/model/project.ts';
-import { API_VERSION } from '../../core/model/service.ts';
+import { PROJECT_LABEL } from '../../core/model/spec/project.ts';
+import { API_VERSION } from '../../core/model/spec/service.ts';
 import { ContentsReader, type DeclaredContents } from './contents.ts';
 import type { Variables } from './interpolate.ts';
 import { Neighbours, type UsedNeighbour } from './neighbours.ts';

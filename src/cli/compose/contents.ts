@@ -3,7 +3,7 @@
  * Tendril is a folder, so each gets one value with the name of the file.
  */
 import { toName } from '../../core/base/ids.ts';
-import { escapeTemplates } from '../../core/model/templates.ts';
+import { escapeTemplates } from '../../core/model/spec/templates.ts';
 import type { Variables } from './interpolate.ts';
 import type { Place } from './place.ts';
 import type { ComposeContents, ComposeService, LongGrant } from './schema.ts';

@@ -3,7 +3,7 @@
  * Specification says: `$VAR`, `${VAR}`, and with `:-`, `-`, `:?`, `?`, `:+` or `+` and a text,
  * which can contain variables, too. `$$` stands for `$`.
  */
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Place } from './place.ts';
 
 export type Variables = Readonly<Record<string, string | undefined>>;

@@ -3,7 +3,7 @@
  * the others with which it shares a network, undeclared. Tendril needs to know the services that
  * one uses, and the port of each.
  */
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Place } from './place.ts';
 import type { DeclaredPort } from './ports.ts';
 import type { ComposeService } from './schema.ts';

@@ -1,6 +1,6 @@
 /** Reads the structure of a Compose file, and reports what Tendril does not take. */
 import type * as z from 'zod/mini';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { validate } from '../../core/model/validation.ts';
 import { interpolateAll, type Variables } from './interpolate.ts';
 import {

@@ -1,5 +1,5 @@
 /** The ports of a service, from `ports` and `expose`. */
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Place } from './place.ts';
 import type { ComposeService, LongPort } from './schema.ts';
 

@@ -1,5 +1,5 @@
 /** The name of a Compose project, found as Docker Compose finds it. */
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { ComposeContext } from './compose.ts';
 import type { ComposeFile } from './parse-compose.ts';
 import type { Place } from './place.ts';

@@ -1,8 +1,8 @@
 /** The fields of a service that need nothing of the other services. */
 
 import { toName } from '../../core/base/ids.ts';
-import { escapeTemplates } from '../../core/model/templates.ts';
-import { hasState } from '../../core/model/volume.ts';
+import { escapeTemplates } from '../../core/model/spec/templates.ts';
+import { hasState } from '../../core/model/spec/volume.ts';
 import type { ComposeContext } from './compose.ts';
 import type { ContentsReader } from './contents.ts';
 import { hostAccessOf } from './host-access.ts';

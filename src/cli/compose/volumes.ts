@@ -1,8 +1,8 @@
 /** The files, mounts and volumes of a service, from `volumes`. */
 
 import { toName } from '../../core/base/ids.ts';
-import { writableFoldersOf } from '../../core/model/host-folders.ts';
-import { escapeTemplates } from '../../core/model/templates.ts';
+import { writableFoldersOf } from '../../core/model/spec/host-folders.ts';
+import { escapeTemplates } from '../../core/model/spec/templates.ts';
 import { partsOfPath } from './contents.ts';
 import { type MemoryFolder, memoryFolderOf } from './host-access.ts';
 import type { Place } from './place.ts';

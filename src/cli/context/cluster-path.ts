@@ -1,6 +1,6 @@
 /** The way from an orchestrator to a cluster below it: `garching`, or `region/munich`. */
 import { isName } from '../../core/base/ids.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 
 /** The name of a cluster at each level. Empty: the orchestrator itself. */
 export type ClusterPath = readonly string[];

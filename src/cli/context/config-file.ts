@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../core/base/length-checks.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { NAMESPACE_HINT, NAMESPACE_PATTERN } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { oidcClientSchema } from '../../core/model/oidc.ts';

@@ -1,6 +1,6 @@
 /** Makes the context for `tendril context add`. */
 import { CodedError } from '../../core/model/errors.ts';
-import { caResponseSchema } from '../../core/model/join.ts';
+import { caResponseSchema } from '../../core/model/messages/join.ts';
 import { isTokenOfUser } from '../../core/model/token.ts';
 import { accept } from '../api/accept.ts';
 import { ApiClient } from '../api/api-client.ts';

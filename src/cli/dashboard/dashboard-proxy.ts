@@ -5,7 +5,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { WebSocketServer } from 'ws';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError, ERRORS } from '../../core/model/errors.ts';
 import { DebugSocket, SOCKET_OPTIONS } from '../../formats/debug-socket.ts';
 import { asRequest, isUpgrade, pickHeaders } from '../../formats/web-socket-proxy.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { GroupView, ReplicaView } from '../../core/model/replicas.ts';
+import type { GroupView, ReplicaView } from '../../core/model/views/replicas.ts';
 import { checkGroup } from './group-checks.ts';
 
 function replica(name: string, changes: Partial<ReplicaView> = {}): ReplicaView {

@@ -1,6 +1,6 @@
 /** The checks of `tendril doctor` for the replicas of an orchestrator. */
-import { limits } from '../../core/base/limits.ts';
-import type { GroupView, ReplicaView } from '../../core/model/replicas.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import type { GroupView, ReplicaView } from '../../core/model/views/replicas.ts';
 import type { Check } from './check.ts';
 
 export function isLeaderless({ leader, paused }: GroupView): boolean {

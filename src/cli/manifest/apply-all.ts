@@ -1,6 +1,6 @@
 /** Sends the resources of manifests to the API, for the command line and the dashboard. */
 import type { ApplyResult } from '../../api/schemas.ts';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';

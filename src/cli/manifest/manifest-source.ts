@@ -1,6 +1,6 @@
 /** The text of a manifest, and the files that it can name. */
 import type { Result } from '../../core/base/result.ts';
-import type { FileBlob } from '../../core/model/artifact.ts';
+import type { FileBlob } from '../../core/model/spec/artifact.ts';
 import type { Variables } from '../compose/interpolate.ts';
 
 /** Paths are as the manifest has them: absolute, or relative to the manifest. */

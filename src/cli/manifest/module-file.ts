@@ -1,7 +1,7 @@
 /** `moduleFile` in a manifest: a local WebAssembly module, which becomes an artifact. */
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
-import { API_VERSION } from '../../core/model/service.ts';
+import { API_VERSION } from '../../core/model/spec/service.ts';
 import type { LocalFiles } from './manifest-source.ts';
 
 const SUFFIX = '-module';

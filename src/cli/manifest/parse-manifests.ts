@@ -2,22 +2,22 @@
  * Parses and checks manifests, for the command line and the dashboard. Each error has a file, a
  * line, a column and a field.
  */
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
 import { KINDS, kindNamed } from '../../core/kinds/registry.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
+import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
+import { fullNameOf } from '../../core/model/names.ts';
+import { edgeIoFileSchema, isEdgeIoFile, serviceFromEdgeIo } from '../../core/model/spec/edgeio.ts';
+import { API_VERSION } from '../../core/model/spec/service.ts';
+import { type Finding, validate } from '../../core/model/validation.ts';
 import {
   constellationsFileSchema,
   isConstellationsFile,
   topologyFromConstellations,
-} from '../../core/model/constellations.ts';
-import { edgeIoFileSchema, isEdgeIoFile, serviceFromEdgeIo } from '../../core/model/edgeio.ts';
-import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
-import { fullNameOf } from '../../core/model/names.ts';
-import { API_VERSION } from '../../core/model/service.ts';
-import { type Finding, validate } from '../../core/model/validation.ts';
+} from '../../features/micro-clouds/core/constellations.ts';
 import { isComposeFile } from '../compose/parse-compose.ts';
 import type { ManifestSource } from './manifest-source.ts';
 import { readModuleFile } from './module-file.ts';

@@ -1,5 +1,5 @@
 /** Reads a Docker Compose file, with the files that it names. */
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
 import { kindNamed } from '../../core/kinds/registry.ts';

@@ -3,12 +3,12 @@
 import { open, readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Readable } from 'node:stream';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { formatBytes } from '../../core/base/quantity.ts';
 import { ok, refused } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { hashOf } from '../contents/sources.ts';
-import { UploadGuard } from '../contents/upload-guard.ts';
+import { hashOf } from '../../features/artifacts/cli/sources.ts';
+import { UploadGuard } from '../../features/artifacts/cli/upload-guard.ts';
 import { printable, type Shell } from '../shell.ts';
 import { formatDetail } from '../texts/error-details.ts';
 import type { LocalFiles, ManifestSource } from './manifest-source.ts';

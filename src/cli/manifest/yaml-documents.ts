@@ -17,7 +17,7 @@ import {
   parseAllDocuments,
   visit,
 } from 'yaml';
-import { limits } from '../../core/base/limits.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import type { ErrorDetail } from '../../core/model/errors.ts';
 

@@ -3,9 +3,7 @@
  * without wide columns fits into 80 characters.
  */
 import { type CellValue, formatLabels, type ResourceKind } from '../../core/kinds/kind.ts';
-import type { OperationView } from '../../core/model/operation.ts';
-import type { ReplicaView } from '../../core/model/replicas.ts';
-import type { PartView, RunView } from '../../core/model/run-view.ts';
+import type { ReplicaView } from '../../core/model/views/replicas.ts';
 import type {
   ChildView,
   ChosenInstance,
@@ -16,9 +14,11 @@ import type {
   TokenView,
   VersionView,
   VolumeView,
-} from '../../core/model/views.ts';
+} from '../../core/model/views/views.ts';
+import { otherLabelsOf, readableAmount } from '../../features/micro-clouds/cli/free-node-texts.ts';
+import type { OperationView } from '../../features/micro-clouds/core/operation.ts';
+import type { PartView, RunView } from '../../features/tasks/core/run-view.ts';
 import { printable } from '../shell.ts';
-import { otherLabelsOf, readableAmount } from '../texts/free-nodes.ts';
 import { formatEndpoint, versionState } from '../texts/services.ts';
 import { formatAge } from './age.ts';
 import { readableBytes, readableCpu, readableDistance, readablePercent } from './amounts.ts';

@@ -1,5 +1,5 @@
 /** Formats the readings of a node, a cluster or a service for `tendril top --history`. */
-import type { ReadingsView } from '../../core/model/readings-view.ts';
+import type { ReadingsView } from '../../core/model/views/readings-view.ts';
 import { formatAge } from './age.ts';
 import { readableBytes, readableCpu, readablePercent } from './amounts.ts';
 import { formatTable } from './table.ts';

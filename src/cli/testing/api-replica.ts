@@ -7,7 +7,7 @@ import { type ApiServer, createApi } from '../../api/api.ts';
 import type { Backend } from '../../api/backend.ts';
 import { errorBody, statusOf } from '../../api/errors.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
-import { LEADER_HEADER } from '../../core/model/leadership.ts';
+import { LEADER_HEADER } from '../../core/model/messages/leadership.ts';
 
 export interface ApiReplicaComponents {
   readonly backend: Backend;

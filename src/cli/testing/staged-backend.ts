@@ -8,7 +8,7 @@ import type {
   ServiceView,
   TokenView,
   ViewChange,
-} from '../../core/model/views.ts';
+} from '../../core/model/views/views.ts';
 
 export class StagedBackend extends MemoryBackend {
   readonly stagedServices = new Map<string, ServiceView>();

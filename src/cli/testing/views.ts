@@ -1,13 +1,14 @@
 /** Examples of views, for tests of the output. */
-import type { DecisionRecord } from '../../core/model/decisions.ts';
-import { serviceSpecSchema } from '../../core/model/service.ts';
+
+import { serviceSpecSchema } from '../../core/model/spec/service.ts';
+import type { DecisionRecord } from '../../core/model/views/decisions.ts';
 import type {
   ChildView,
   EventView,
   InstanceView,
   ServiceView,
   TokenView,
-} from '../../core/model/views.ts';
+} from '../../core/model/views/views.ts';
 
 /** Later than all times in these views. */
 export const NOW_MS = Date.UTC(2026, 0, 2, 12);

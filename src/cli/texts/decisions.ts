@@ -5,7 +5,7 @@ import type {
   DecisionRecord,
   PlacementFacts,
   RejectionReason,
-} from '../../core/model/decisions.ts';
+} from '../../core/model/views/decisions.ts';
 
 export const CAUSES: Readonly<Record<DecisionCause, string>> = {
   create: 'the service needed another instance',

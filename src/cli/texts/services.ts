@@ -1,8 +1,8 @@
 /** Facts about services, in words. The command line and the dashboard share them. */
 
 import { idPrefixOf } from '../../core/base/namespaces.ts';
-import type { ChildKind } from '../../core/model/membership.ts';
-import type { InstanceView, ServiceView, VersionView } from '../../core/model/views.ts';
+import type { ChildKind } from '../../core/model/messages/membership.ts';
+import type { InstanceView, ServiceView, VersionView } from '../../core/model/views/views.ts';
 
 /** Instances that are gone count: their last events say why they have ended. */
 export function isOfService(subject: string, service: string): boolean {

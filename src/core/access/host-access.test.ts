@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { hostAllowanceSchema } from '../model/host-allowance.ts';
-import { readSpec } from '../model/stored-spec.ts';
+import { readSpec } from '../model/spec/stored-spec.ts';
 import { validate } from '../model/validation.ts';
 import { beyondAllowance, describeHostAccess, hostAccessOf } from './host-access.ts';
 

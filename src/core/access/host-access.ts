@@ -5,11 +5,11 @@
  *       symbolic link that a container has made, and only the node could see that.
  */
 
+import type { TaskWork } from '../../features/tasks/core/task-messages.ts';
 import type { HostAllowance } from '../model/host-allowance.ts';
-import { toAbsolutePath } from '../model/paths.ts';
-import type { PlainSpec, ServiceSpec } from '../model/service.ts';
-import type { TaskWork } from '../model/task-messages.ts';
-import { plainSpecsOf } from '../model/variants.ts';
+import { toAbsolutePath } from '../model/spec/paths.ts';
+import type { PlainSpec, ServiceSpec } from '../model/spec/service.ts';
+import { plainSpecsOf } from '../model/spec/variants.ts';
 import type { Permission } from './permissions.ts';
 
 export interface HostAccess {

@@ -14,7 +14,7 @@ import {
   shortKey,
 } from '../base/namespaces.ts';
 import { isAllowed, type ObjectUse, type ObjectView } from '../model/object.ts';
-import { mayUse } from '../model/sharing.ts';
+import { mayUse } from '../model/spec/sharing.ts';
 import type { Scope } from './principal.ts';
 
 export class ProgramObjects {

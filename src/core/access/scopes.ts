@@ -4,7 +4,7 @@
  */
 import { levelOf, splitLevel } from '../base/ids.ts';
 import { namespaceOf, namespaceOfId, namespaceOfKey } from '../base/namespaces.ts';
-import { ABOVE } from '../model/connections.ts';
+import { ABOVE } from '../model/messages/connections.ts';
 import type { Scope } from './principal.ts';
 
 const OF_PARENT = 'parent:';

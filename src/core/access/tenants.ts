@@ -5,7 +5,7 @@
  *  HA4. While such a node has a process of one namespace, it accepts nothing of another one.
  */
 import { DEFAULT_NAMESPACE } from '../base/namespaces.ts';
-import type { RuntimeName } from '../model/service.ts';
+import type { RuntimeName } from '../model/spec/service.ts';
 import type { Scope } from './principal.ts';
 
 /** An instance or a task on a node. */

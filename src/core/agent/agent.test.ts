@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type Assignment, upMessageSchema } from '../model/messages.ts';
-import { serviceSpecSchema } from '../model/service.ts';
+import { type Assignment, upMessageSchema } from '../model/messages/messages.ts';
+import { serviceSpecSchema } from '../model/spec/service.ts';
 import {
   readStoredAssignments,
   type StoredAssignments,

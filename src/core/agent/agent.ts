@@ -33,12 +33,14 @@
  *      waits for a stopping instance that writes to one of its writable host folders.
  *  E9. An instance whose assignment says `isStaging` does not start, also not after a reboot.
  */
+
+import { UsageMonitor } from '../../services/self-organising/core/usage-monitor.ts';
 import type { Tenant } from '../access/tenants.ts';
 import { unreachable } from '../base/assert.ts';
 import type { Random } from '../base/prng.ts';
-import type { Assignment, DesiredMessage, InstanceReport } from '../model/messages.ts';
-import type { RuntimeName } from '../model/service.ts';
-import type { ResourceVector } from '../model/summary.ts';
+import type { Assignment, DesiredMessage, InstanceReport } from '../model/messages/messages.ts';
+import type { ResourceVector } from '../model/messages/summary.ts';
+import type { RuntimeName } from '../model/spec/service.ts';
 import type { AgentEffect, AgentInput } from './contract.ts';
 import { DesiredState } from './desired-state.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
@@ -49,7 +51,6 @@ import { NodeUplink } from './node-uplink.ts';
 import { ParentAbsence } from './parent-absence.ts';
 import { restoreInstances } from './restore.ts';
 import { NOTHING_STORED } from './stored-assignments.ts';
-import { UsageMonitor } from './usage-monitor.ts';
 
 export interface AgentInit extends NodeDescription {
   /** The version of tendril, for the parent. */

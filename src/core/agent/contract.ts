@@ -3,21 +3,26 @@
  * driver shall do. The driver carries out the effects of one input in their order.
  */
 
+import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
-import type { DeviceReport } from '../model/devices.ts';
-import type { DiskVerdict } from '../model/disk-use.ts';
-import type { CheckKind } from '../model/health.ts';
-import type { MigrationOrder, MigrationReport } from '../model/live-migration.ts';
-import type { Assignment, DesiredMessage, Endpoint, UpMessage } from '../model/messages.ts';
-import type { ContentsReport } from '../model/node-contents.ts';
-import type { NodeUse } from '../model/node-use.ts';
-import type { ChildReadings } from '../model/readings.ts';
-import type { ResourceUse, UserConnections } from '../model/self-organising.ts';
-import type { Position, RuntimeName } from '../model/service.ts';
-import type { ResourceVector } from '../model/summary.ts';
-import type { TaskReport } from '../model/task-messages.ts';
-import type { VolumeReport } from '../model/volume-ids.ts';
+import type { DiskVerdict } from '../model/messages/disk-use.ts';
+import type { MigrationOrder, MigrationReport } from '../model/messages/live-migration.ts';
+import type {
+  Assignment,
+  DesiredMessage,
+  Endpoint,
+  UpMessage,
+} from '../model/messages/messages.ts';
+import type { ContentsReport } from '../model/messages/node-contents.ts';
+import type { NodeUse } from '../model/messages/node-use.ts';
+import type { ChildReadings } from '../model/messages/readings.ts';
+import type { ResourceVector } from '../model/messages/summary.ts';
+import type { VolumeReport } from '../model/messages/volume-ids.ts';
+import type { DeviceReport } from '../model/spec/devices.ts';
+import type { CheckKind } from '../model/spec/health.ts';
+import type { ResourceUse, UserConnections } from '../model/spec/self-organising.ts';
+import type { Position, RuntimeName } from '../model/spec/service.ts';
 import type { StoredAssignments } from './stored-assignments.ts';
 
 /** An instance that a runtime still has from before tendril started. */

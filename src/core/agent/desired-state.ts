@@ -9,10 +9,10 @@
 
 import { must } from '../base/assert.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
-import type { Assignment, SentAssignment } from '../model/messages.ts';
-import { isSameProgram } from '../model/spec-change.ts';
-import { nameOfVariant } from '../model/variant-schema.ts';
-import { plainSpecOf } from '../model/variants.ts';
+import type { Assignment, SentAssignment } from '../model/messages/messages.ts';
+import { isSameProgram } from '../model/spec/spec-change.ts';
+import { nameOfVariant } from '../model/spec/variant-schema.ts';
+import { plainSpecOf } from '../model/spec/variants.ts';
 import type { DesiredUpdate } from '../uplink/uplink-session.ts';
 import type { EmitEffect } from './contract.ts';
 import { InstanceOnNode } from './instance-on-node.ts';

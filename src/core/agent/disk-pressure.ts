@@ -9,9 +9,9 @@
  *  DK5. While the free space does not change, a workload that is not new is measured only
  *       every `IDLE_MS`.
  */
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { formatBytes, roundBytes } from '../base/quantity.ts';
-import type { DiskCapacity, DiskUse, DiskVerdict } from '../model/disk-use.ts';
+import type { DiskCapacity, DiskUse, DiskVerdict } from '../model/messages/disk-use.ts';
 
 /** An instance or a task. */
 export interface DiskWorkload {

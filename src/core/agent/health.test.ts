@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { CheckKind } from '../model/health.ts';
+import type { CheckKind } from '../model/spec/health.ts';
 import type { AgentEffect, AgentInput, RecoveredInstance } from './contract.ts';
 import { assignment, TestNode } from './testing.ts';
 

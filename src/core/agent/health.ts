@@ -14,9 +14,9 @@
  * them, and others are ready at once. Neither is checked again.
  */
 import type { Random } from '../base/prng.ts';
-import type { CheckKind } from '../model/health.ts';
-import { type Endpoint, reasonWithOutput, reportedReason } from '../model/messages.ts';
-import type { ServiceSpec } from '../model/service.ts';
+import { type Endpoint, reasonWithOutput, reportedReason } from '../model/messages/messages.ts';
+import type { CheckKind } from '../model/spec/health.ts';
+import type { ServiceSpec } from '../model/spec/service.ts';
 import type { AgentInput, EmitEffect } from './contract.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 

@@ -1,18 +1,18 @@
 /** The record of one instance on a node: what the parent wants, what the runtime has, its state. */
 
+import type { InstanceMigration } from '../../services/live-migration/core/migration-orders.ts';
+import type { InstanceUsers } from '../../services/self-organising/core/instance-users.ts';
 import { assertFollows, type InstanceState } from '../model/instance-state.ts';
-import type { MigrationReport } from '../model/live-migration.ts';
+import type { MigrationReport } from '../model/messages/live-migration.ts';
 import {
   type Assignment,
   type Endpoint,
   type InstanceReport,
   reportedReason,
-} from '../model/messages.ts';
-import type { InstanceUsage } from '../model/self-organising.ts';
-import { isSameProgram } from '../model/spec-change.ts';
+} from '../model/messages/messages.ts';
+import type { InstanceUsage } from '../model/spec/self-organising.ts';
+import { isSameProgram } from '../model/spec/spec-change.ts';
 import type { InstanceHealth } from './health.ts';
-import type { InstanceUsers } from './instance-users.ts';
-import type { InstanceMigration } from './migration-orders.ts';
 import type { Withdrawal } from './withdrawal.ts';
 
 export class InstanceOnNode {

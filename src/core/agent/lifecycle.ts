@@ -7,19 +7,23 @@
  * state of its instance) and E8 (volumes have one instance at a time).
  */
 
-import { limits } from '../base/limits.ts';
+import {
+  followOrder,
+  isHeldByMigration,
+  noteProcess,
+} from '../../services/live-migration/core/migration-orders.ts';
+import { limits } from '../base/limits/limits.ts';
 import type { Random } from '../base/prng.ts';
-import type { DiskVerdict } from '../model/disk-use.ts';
-import { overlaps, writableFoldersOf } from '../model/host-folders.ts';
-import { reportedReason } from '../model/messages.ts';
-import { hasState, IMAGE_VOLUMES, volumeOwner } from '../model/volume.ts';
+import type { DiskVerdict } from '../model/messages/disk-use.ts';
+import { reportedReason } from '../model/messages/messages.ts';
+import { overlaps, writableFoldersOf } from '../model/spec/host-folders.ts';
+import { hasState, IMAGE_VOLUMES, volumeOwner } from '../model/spec/volume.ts';
 import type { AgentInput, EmitEffect, RecoveredInstance } from './contract.ts';
 import { CrashedStarts } from './crashed-starts.ts';
 import type { DesiredState } from './desired-state.ts';
 import { HealthChecks } from './health.ts';
 import { applyChangesInPlace } from './in-place-changes.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
-import { followOrder, isHeldByMigration, noteProcess } from './migration-orders.ts';
 import type { ParentAbsence } from './parent-absence.ts';
 import { countFailures, restartPauseMs } from './restart.ts';
 import { InstanceStaging } from './staging.ts';

@@ -2,12 +2,13 @@
  * The use of the machine's resources, as nodes report it with self-organising services. Each figure
  * is the median of the last seconds, and changes in steps of ten percent.
  */
+
+import { MovingWindow } from '../../services/self-organising/core/moving-window.ts';
 import {
   MEASURED_RESOURCES,
   type MeasuredResource,
   type ResourceUse,
-} from '../model/self-organising.ts';
-import { MovingWindow } from './moving-window.ts';
+} from '../model/spec/self-organising.ts';
 
 /** In percent. Above it the machine is overloaded, and users should go elsewhere. */
 export type OverloadLimits = Readonly<Record<MeasuredResource, number>>;

@@ -11,11 +11,11 @@ import { distanceKm } from '../capacity/geo.ts';
 import { summaryOfNode } from '../capacity/summaries.ts';
 import type { NodePlatform } from '../capacity/variant-choice.ts';
 import { add, fits, requirementOf, subtract, withDevices, ZERO } from '../capacity/vectors.ts';
-import type { DeviceReport } from '../model/devices.ts';
-import type { Assignment } from '../model/messages.ts';
-import type { PortSpec, Position, RuntimeName } from '../model/service.ts';
-import type { ResourceVector, Summary } from '../model/summary.ts';
-import { isSameExceptLoad } from '../model/summary.ts';
+import type { Assignment } from '../model/messages/messages.ts';
+import type { ResourceVector, Summary } from '../model/messages/summary.ts';
+import { isSameExceptLoad } from '../model/messages/summary.ts';
+import type { DeviceReport } from '../model/spec/devices.ts';
+import type { PortSpec, Position, RuntimeName } from '../model/spec/service.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 
 export interface NodeDescription {

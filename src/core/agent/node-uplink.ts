@@ -2,12 +2,13 @@
  * The node's side of the session with its parent: a hello when the link opens, then reports of what
  * has changed. What counts as a change is decided by `ChildSession` (invariants C).
  */
-import type { DesiredMessage, InstanceReport } from '../model/messages.ts';
-import type { ContentsReport } from '../model/node-contents.ts';
-import type { NodeUse } from '../model/node-use.ts';
-import type { ChildReadings } from '../model/readings.ts';
-import type { TaskReport } from '../model/task-messages.ts';
-import type { VolumeReport } from '../model/volume-ids.ts';
+
+import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
+import type { DesiredMessage, InstanceReport } from '../model/messages/messages.ts';
+import type { ContentsReport } from '../model/messages/node-contents.ts';
+import type { NodeUse } from '../model/messages/node-use.ts';
+import type { ChildReadings } from '../model/messages/readings.ts';
+import type { VolumeReport } from '../model/messages/volume-ids.ts';
 import { type ChildStatus, type DesiredUpdate, UplinkSession } from '../uplink/uplink-session.ts';
 import type { EmitEffect } from './contract.ts';
 import type { DesiredState } from './desired-state.ts';

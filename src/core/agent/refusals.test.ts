@@ -1,8 +1,8 @@
 /** Refusals, resources of removed instances, and starts after a crash, each over a restart. */
 
 import { expect, it } from 'vitest';
-import type { Assignment } from '../model/messages.ts';
-import { serviceSpecSchema } from '../model/service.ts';
+import type { Assignment } from '../model/messages/messages.ts';
+import { serviceSpecSchema } from '../model/spec/service.ts';
 import { Agent } from './agent.ts';
 import type { AgentEffect, AgentInput, RecoveredInstance } from './contract.ts';
 import type { StoredAssignments } from './stored-assignments.ts';

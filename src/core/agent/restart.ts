@@ -3,7 +3,7 @@
  * jittered.
  */
 import { backOffMs } from '../base/back-off.ts';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import type { Random } from '../base/prng.ts';
 
 export interface RestartPolicy {

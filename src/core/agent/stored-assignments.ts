@@ -2,10 +2,10 @@
 
 import * as z from 'zod/mini';
 import { CodedError } from '../model/errors.ts';
-import { migrationOrderSchema } from '../model/live-migration.ts';
-import type { Assignment } from '../model/messages.ts';
-import { readPlainSpec, SPEC_FORMAT, writeSpec } from '../model/stored-spec.ts';
-import { knownVolumesSchema } from '../model/volume-ids.ts';
+import { migrationOrderSchema } from '../model/messages/live-migration.ts';
+import type { Assignment } from '../model/messages/messages.ts';
+import { knownVolumesSchema } from '../model/messages/volume-ids.ts';
+import { readPlainSpec, SPEC_FORMAT, writeSpec } from '../model/spec/stored-spec.ts';
 
 export interface StoredAssignments {
   readonly epoch: string;

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { OTHER_TENANT } from '../access/tenants.ts';
 import { ZERO } from '../capacity/vectors.ts';
-import { serviceSpecSchema } from '../model/service.ts';
+import { serviceSpecSchema } from '../model/spec/service.ts';
 import { assignment, TestNode } from './testing.ts';
 
 const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'web' });

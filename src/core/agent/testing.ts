@@ -5,8 +5,8 @@ import type {
   Hello,
   Report,
   SentAssignment,
-} from '../model/messages.ts';
-import { serviceSpecSchema } from '../model/service.ts';
+} from '../model/messages/messages.ts';
+import { serviceSpecSchema } from '../model/spec/service.ts';
 import { Agent, type AgentInit } from './agent.ts';
 import type { AgentEffect, AgentInput, RecoveredInstance } from './contract.ts';
 import type { StoredAssignments } from './stored-assignments.ts';

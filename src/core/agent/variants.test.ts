@@ -1,6 +1,6 @@
 /** Which variant a node runs. The test node is amd64, and has only the runtime process. */
 import { expect, test } from 'vitest';
-import { readSpec } from '../model/stored-spec.ts';
+import { readSpec } from '../model/spec/stored-spec.ts';
 import { readStoredAssignments, writeStoredAssignments } from './stored-assignments.ts';
 import { TestNode } from './testing.ts';
 

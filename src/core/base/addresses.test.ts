@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Addresses } from './addresses.ts';
-import { limits } from './limits.ts';
+import { limits } from './limits/limits.ts';
 import { Prng, type Random } from './prng.ts';
 import { isServerAddress } from './urls.ts';
 

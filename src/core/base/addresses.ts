@@ -15,7 +15,7 @@
  *  W5. The configured address is kept for good. The addresses that replicas announce may not be
  *      reachable from here.
  */
-import { limits } from './limits.ts';
+import { limits } from './limits/limits.ts';
 import { pick, type Random } from './prng.ts';
 
 /** The longest delay between two addresses of one round. */

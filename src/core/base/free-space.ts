@@ -1,5 +1,5 @@
 /** The free space of a file system, which has run out when either its blocks or its inodes have. */
-import { limits } from './limits.ts';
+import { limits } from './limits/limits.ts';
 
 /** The fields of statfs(2). */
 export interface FileSystemStats {

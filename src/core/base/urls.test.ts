@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { sealWebhook } from '../kinds/alert/webhook.ts';
+import { sealWebhook } from '../../features/alerts/core/webhook.ts';
 import { providerUrlSchema } from '../model/oidc.ts';
 import { isServerAddress, parseUrl } from './urls.ts';
 

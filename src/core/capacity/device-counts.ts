@@ -2,8 +2,8 @@
  * Arithmetic with the devices of resource vectors. Counts have their kinds in alphabetical order
  * and no zeros, and no devices are `undefined`. So equal counts have the same JSON.
  */
-import { limits } from '../base/limits.ts';
-import { DETECTED_KINDS, type DeviceCounts } from '../model/devices.ts';
+import { limits } from '../base/limits/limits.ts';
+import { DETECTED_KINDS, type DeviceCounts } from '../model/spec/devices.ts';
 
 type Counts = DeviceCounts | undefined;
 

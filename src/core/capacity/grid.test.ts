@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { CapacityGrid } from '../model/self-organising.ts';
-import { capacityGridSchema } from '../model/self-organising.ts';
+import type { CapacityGrid } from '../model/spec/self-organising.ts';
+import { capacityGridSchema } from '../model/spec/self-organising.ts';
 import { GRID_SIZE, gridOf, mergeGrids } from './grid.ts';
 
 const site = (latitude: number, longitude: number, cpu = 50, address = '10.0.0.1') =>

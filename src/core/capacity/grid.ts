@@ -9,8 +9,8 @@
  * sums are conserved.
  */
 import { must } from '../base/assert.ts';
-import type { CapacityGrid, GridCell, ResourceUse } from '../model/self-organising.ts';
-import type { Position } from '../model/service.ts';
+import type { CapacityGrid, GridCell, ResourceUse } from '../model/spec/self-organising.ts';
+import type { Position } from '../model/spec/service.ts';
 import { cellIndex } from './geo.ts';
 
 export const GRID_SIZE = 8;

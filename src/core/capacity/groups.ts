@@ -11,8 +11,8 @@
  *  G3. Grouping the result again changes nothing.
  */
 import { must } from '../base/assert.ts';
-import { limits } from '../base/limits.ts';
-import { type SummaryGroup, UNCLEAR } from '../model/summary.ts';
+import { limits } from '../base/limits/limits.ts';
+import { type SummaryGroup, UNCLEAR } from '../model/messages/summary.ts';
 import { cellOf, enclose } from './geo.ts';
 import { largestOf, ZERO } from './vectors.ts';
 

@@ -1,5 +1,5 @@
 /** How busy a node or a cluster is according to its summary: 0 is idle and empty, 1 is full. */
-import type { ResourceVector, Summary } from '../model/summary.ts';
+import type { ResourceVector, Summary } from '../model/messages/summary.ts';
 import { subtract, ZERO } from './vectors.ts';
 
 /** The free fraction of CPU or of memory, whichever is smaller, after `need` is reserved too. */

@@ -2,7 +2,7 @@
  * A row of bytes for each minute, the newest last. A minute without a row is a gap, so the position
  * of a row gives its time.
  */
-import { READING_MS } from '../model/node-use.ts';
+import { READING_MS } from '../model/messages/node-use.ts';
 
 /** Fills the rows of gaps. No percentage has this value. */
 export const GAP = 255;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { FreePoint, ResourceVector } from '../model/summary.ts';
+import type { FreePoint, ResourceVector } from '../model/messages/summary.ts';
 import { limitPoints, mergePoints } from './points.ts';
 import { dominates, fits } from './vectors.ts';
 

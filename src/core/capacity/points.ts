@@ -12,7 +12,7 @@
  */
 
 import { isEqual } from '../base/equal.ts';
-import { type FreePoint, type ResourceVector, SUMMARY_MAX } from '../model/summary.ts';
+import { type FreePoint, type ResourceVector, SUMMARY_MAX } from '../model/messages/summary.ts';
 import { sharesOf } from './device-counts.ts';
 import { dominates, largestOf, withDevices, ZERO } from './vectors.ts';
 

@@ -1,4 +1,6 @@
 /** Arithmetic with the amounts that count against a quota. */
+
+import type { ResourceVector } from '../model/messages/summary.ts';
 import {
   exceededResources,
   formatQuotaAmount,
@@ -7,7 +9,6 @@ import {
   type QuotaResource,
   type QuotaUse,
 } from '../model/quota.ts';
-import type { ResourceVector } from '../model/summary.ts';
 
 export const NO_USE: QuotaUse = { cpu: 0, memory: 0, disk: 0, instances: 0, tasks: 0, nodes: 0 };
 

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { limits } from '../base/limits.ts';
-import { childReadingsSchema, type Reading } from '../model/readings.ts';
-import { SUMMARY_MAX } from '../model/summary.ts';
+import { limits } from '../base/limits/limits.ts';
+import { childReadingsSchema, type Reading } from '../model/messages/readings.ts';
+import { SUMMARY_MAX } from '../model/messages/summary.ts';
 import { MinuteRows } from './minute-rows.ts';
 import { addReadings, ReadingHistory } from './reading-history.ts';
 

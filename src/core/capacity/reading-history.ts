@@ -1,8 +1,8 @@
 /** Sums of readings, and their history in ten bytes for each minute: 24 hours take 14 kB. */
-import { LOAD_MAX_PERCENT, type NodeUse, READING_MS } from '../model/node-use.ts';
-import type { Reading } from '../model/readings.ts';
-import type { ReadingsView } from '../model/readings-view.ts';
-import { type ResourceVector, SUMMARY_MAX } from '../model/summary.ts';
+import { LOAD_MAX_PERCENT, type NodeUse, READING_MS } from '../model/messages/node-use.ts';
+import type { Reading } from '../model/messages/readings.ts';
+import { type ResourceVector, SUMMARY_MAX } from '../model/messages/summary.ts';
+import type { ReadingsView } from '../model/views/readings-view.ts';
 import { MinuteRows } from './minute-rows.ts';
 
 const WIDTH = 10;

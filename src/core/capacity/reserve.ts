@@ -2,7 +2,12 @@
  * Subtracts the instances that a parent has just placed on a child from the child's summary, until
  * the child's own report includes them.
  */
-import type { FreePoint, ResourceVector, Summary, SummaryGroup } from '../model/summary.ts';
+import type {
+  FreePoint,
+  ResourceVector,
+  Summary,
+  SummaryGroup,
+} from '../model/messages/summary.ts';
 import { add, dominates, fits, subtract, tightness } from './vectors.ts';
 
 /** The index of the point with the fewest free resources that `need` fits into; -1: none. */

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../base/limits.ts';
-import { SUMMARY_MAX, type Summary, summarySchema, UNCLEAR } from '../model/summary.ts';
+import { limits } from '../base/limits/limits.ts';
+import { SUMMARY_MAX, type Summary, summarySchema, UNCLEAR } from '../model/messages/summary.ts';
 import { distanceKm } from './geo.ts';
 import { mergeSummaries, type NodeCapacity, summaryOfNode } from './summaries.ts';
 import { dominates, fits, subtract } from './vectors.ts';

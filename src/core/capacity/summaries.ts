@@ -11,16 +11,16 @@
  * through `markUnavailable` before they merge it.
  */
 
-import { limits } from '../base/limits.ts';
-import type { DeviceReport } from '../model/devices.ts';
-import type { Position } from '../model/service.ts';
+import { limits } from '../base/limits/limits.ts';
 import {
   type ResourceVector,
   SUMMARY_MAX,
   type Summary,
   type SummaryGroup,
   type UnavailableNodes,
-} from '../model/summary.ts';
+} from '../model/messages/summary.ts';
+import type { DeviceReport } from '../model/spec/devices.ts';
+import type { Position } from '../model/spec/service.ts';
 import { canonicalArchitecture } from './architecture.ts';
 import { limitCounts } from './device-counts.ts';
 import { compareText, gather } from './groups.ts';

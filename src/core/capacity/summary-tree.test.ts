@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { limits } from '../base/limits.ts';
-import { type Summary, summarySchema } from '../model/summary.ts';
+import { limits } from '../base/limits/limits.ts';
+import { type Summary, summarySchema } from '../model/messages/summary.ts';
 import { mergeSummaries, summaryOfNode } from './summaries.ts';
 import { SummaryTree } from './summary-tree.ts';
 

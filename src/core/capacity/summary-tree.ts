@@ -8,9 +8,9 @@
  *  T2. The work of one call of `advance` does not depend on the number of children.
  */
 import { must } from '../base/assert.ts';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { textHash } from '../base/text-hash.ts';
-import { isSameExceptLoad, SUMMARY_MAX, type Summary } from '../model/summary.ts';
+import { isSameExceptLoad, SUMMARY_MAX, type Summary } from '../model/messages/summary.ts';
 import { mergeSummaries } from './summaries.ts';
 
 /** Each level of the tree uses one bit of the hash. */

@@ -7,7 +7,7 @@ import {
   type UsedResource,
   type UseFigures,
   type UseSeries,
-} from '../model/node-use.ts';
+} from '../model/messages/node-use.ts';
 import { GAP, MinuteRows } from './minute-rows.ts';
 
 /** The resources, and the load. */

@@ -1,5 +1,5 @@
 /** Which variant of a service a node runs. Placement and the agent use the same function. */
-import type { Variant } from '../model/variant-schema.ts';
+import type { Variant } from '../model/spec/variant-schema.ts';
 import { canonicalArchitecture } from './architecture.ts';
 
 export interface NodePlatform {

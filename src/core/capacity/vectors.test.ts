@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { serviceSpecSchema } from '../model/service.ts';
-import type { ResourceVector } from '../model/summary.ts';
+import type { ResourceVector } from '../model/messages/summary.ts';
+import { serviceSpecSchema } from '../model/spec/service.ts';
 import { add, dominates, fits, requirementOf, subtract, tightness, ZERO } from './vectors.ts';
 
 const amount = fc.integer({ min: 0, max: 1000 });

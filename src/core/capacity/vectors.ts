@@ -2,9 +2,10 @@
  * Arithmetic with resource vectors: thousandths of a core, bytes of memory, bytes of disk, and
  * devices. Most vectors have no devices, and must not pay for them.
  */
-import type { DeviceCounts } from '../model/devices.ts';
-import { DEFAULT_MEMORY_BYTES, type ServiceSpec } from '../model/service.ts';
-import type { ResourceVector } from '../model/summary.ts';
+
+import type { ResourceVector } from '../model/messages/summary.ts';
+import type { DeviceCounts } from '../model/spec/devices.ts';
+import { DEFAULT_MEMORY_BYTES, type ServiceSpec } from '../model/spec/service.ts';
 import { combineCounts, findScarceKind, sharesOf } from './device-counts.ts';
 
 export const ZERO: ResourceVector = { cpuMilli: 0, memoryBytes: 0, diskBytes: 0 };

@@ -1,5 +1,5 @@
 /** Stores and removes users, roles and role bindings, after the checks of their own rules. */
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import type { ResourceRules } from './kind.ts';
 import { KindRecords } from './records.ts';
 

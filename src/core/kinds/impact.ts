@@ -1,11 +1,12 @@
 /** What a change would do to the running instances of services. Nothing here changes anything. */
+
+import { withContents } from '../../services/reconcile/core/contents.ts';
 import { must } from '../base/assert.ts';
 import { namespaceOf } from '../base/namespaces.ts';
-import type { ServiceSpec } from '../model/service.ts';
-import { changedContents, changeOf } from '../model/spec-change.ts';
-import { withContents } from '../orchestrator/contents.ts';
-import type { ServiceRecord } from '../orchestrator/records.ts';
-import type { OrchestratorState } from '../orchestrator/state.ts';
+import type { ServiceSpec } from '../model/spec/service.ts';
+import { changedContents, changeOf } from '../model/spec/spec-change.ts';
+import type { ServiceRecord } from '../orchestrator/state/records.ts';
+import type { OrchestratorState } from '../orchestrator/state/state.ts';
 import { usersOf } from './config/rules.ts';
 
 export interface Impact {

@@ -7,12 +7,12 @@
 import type * as z from 'zod/mini';
 import type { Permission } from '../access/permissions.ts';
 import type { ClientRequest } from '../model/requests.ts';
-import type { SecretCipher } from '../model/secrets.ts';
-import type { ResourceView } from '../model/views.ts';
-import type { Changes, RequestAnswer } from '../orchestrator/changes.ts';
-import type { ResourceRecord } from '../orchestrator/records.ts';
-import type { OrchestratorState } from '../orchestrator/state.ts';
-import type { ViewContext } from '../orchestrator/views.ts';
+import type { SecretCipher } from '../model/spec/secrets.ts';
+import type { ResourceView } from '../model/views/views.ts';
+import type { Changes, RequestAnswer } from '../orchestrator/state/changes.ts';
+import type { ResourceRecord } from '../orchestrator/state/records.ts';
+import type { OrchestratorState } from '../orchestrator/state/state.ts';
+import type { ViewContext } from '../orchestrator/views/views.ts';
 import type { Impact } from './impact.ts';
 
 /** What a manifest says, without the header. */

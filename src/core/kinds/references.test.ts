@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type * as z from 'zod/mini';
 import { must } from '../base/assert.ts';
-import { CHECK_KINDS } from '../model/health.ts';
-import { serviceSchema, serviceSpecSchema } from '../model/service.ts';
+import { CHECK_KINDS } from '../model/spec/health.ts';
+import { serviceSchema, serviceSpecSchema } from '../model/spec/service.ts';
 import { REFERENCE_FIELDS, withRelativeNames } from './references.ts';
 import { KINDS, kindNamed } from './registry.ts';
 import { resolveNames } from './resolve-names.ts';

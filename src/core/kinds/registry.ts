@@ -3,21 +3,21 @@
  * what others use.
  */
 
+import { alertKind } from '../../features/alerts/core/kind.ts';
+import { artifactKind } from '../../features/artifacts/core/kind/kind.ts';
+import { scalingPolicyKind } from '../../features/micro-clouds/core/kinds/scaling-policy/kind.ts';
+import { topologyKind } from '../../features/micro-clouds/core/kinds/topology/kind.ts';
+import { queueKind } from '../../features/tasks/core/kinds/queue/kind.ts';
+import { taskKind } from '../../features/tasks/core/kinds/task/kind.ts';
 import { withoutDefaults } from '../model/compatibility.ts';
-import { alertKind } from './alert/kind.ts';
-import { artifactKind } from './artifact/kind.ts';
 import { cleanupKind } from './cleanup/kind.ts';
 import { configKind } from './config/kind.ts';
 import type { Resource, ResourceKind } from './kind.ts';
 import { namespaceKind } from './namespace/kind.ts';
-import { queueKind } from './queue/kind.ts';
 import { roleKind } from './role/kind.ts';
 import { roleBindingKind } from './role-binding/kind.ts';
-import { scalingPolicyKind } from './scaling-policy/kind.ts';
 import { secretKind } from './secret/kind.ts';
 import { serviceKind } from './service/kind.ts';
-import { taskKind } from './task/kind.ts';
-import { topologyKind } from './topology/kind.ts';
 import { userKind } from './user/kind.ts';
 
 export const KINDS: readonly ResourceKind[] = [

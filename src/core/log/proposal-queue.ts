@@ -4,7 +4,7 @@
  * section 5.2), and lets a log commit far more often than a disk can sync. The queue is bounded, so
  * overload is refused before it costs memory.
  */
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 
 export interface Proposal {
   /** The proposer's number for it. */

@@ -4,7 +4,7 @@
  */
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../base/length-checks.ts';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 
 const text = boundedString(limits.bindingNameLength);
 const names = z.array(text).check(maxItems(limits.bindingNames));

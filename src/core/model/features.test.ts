@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { taskSpecSchema, workOf } from '../../features/tasks/core/task.ts';
 import {
   commonFeatures,
   FEATURES,
@@ -8,7 +9,6 @@ import {
   onTrial,
   withFeatures,
 } from './features.ts';
-import { taskSpecSchema, workOf } from './task.ts';
 
 describe('announced features', () => {
   test('fit the 64 characters that release 0.1 accepts', () => {

@@ -7,11 +7,12 @@
  * becomes an entry of the log only once all replicas have it: a replica that does not know an entry
  * could not apply it.
  */
-import { isImageArchive } from './container.ts';
+
 import { isTrustedLabel } from './labels.ts';
 import type { ClientRequest } from './requests.ts';
-import { imageLoginOf } from './secrets.ts';
-import type { ServiceSpec } from './service.ts';
+import { isImageArchive } from './spec/container.ts';
+import { imageLoginOf } from './spec/secrets.ts';
+import type { ServiceSpec } from './spec/service.ts';
 
 /** Release 0.1 looks for these by their names. */
 const NAMED_FEATURES = [

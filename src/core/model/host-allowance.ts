@@ -2,9 +2,9 @@
 
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../base/length-checks.ts';
-import { limits } from '../base/limits.ts';
-import { DEVICE_KIND_PATTERN } from './devices.ts';
-import { findPathProblem, pathSchema, toAbsolutePath } from './paths.ts';
+import { limits } from '../base/limits/limits.ts';
+import { DEVICE_KIND_PATTERN } from './spec/devices.ts';
+import { findPathProblem, pathSchema, toAbsolutePath } from './spec/paths.ts';
 
 const listOf = <Item extends z.core.$ZodType>(item: Item) =>
   z.optional(z.array(item).check(maxItems(limits.hostAllowances)));

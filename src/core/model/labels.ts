@@ -1,7 +1,7 @@
 /** The labels of nodes, services and other resources. */
 import * as z from 'zod/mini';
 import { boundedString } from '../base/length-checks.ts';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 
 const labelKey = z
   .string()

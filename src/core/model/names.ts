@@ -2,7 +2,7 @@
 import * as z from 'zod/mini';
 import { NAME_HINT } from '../base/ids.ts';
 import { maxItems } from '../base/length-checks.ts';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import {
   FULL_NAME_PATTERN,
   fullName,

@@ -1,10 +1,10 @@
 /** Objects: named values that change, whose bytes are blobs (ADR 0030). */
 import * as z from 'zod/mini';
 import { boundedString } from '../base/length-checks.ts';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { NAMESPACE_SOURCE, namespaceOfKey, shortKey } from '../base/namespaces.ts';
-import { blobBytesSchema, hashSchema } from './artifact.ts';
 import { sharedWithSchema } from './names.ts';
+import { blobBytesSchema, hashSchema } from './spec/artifact.ts';
 
 /** See `namespaceOfKey`. */
 const PREFIX = `(?:${NAMESPACE_SOURCE}(?:\\.[1-9]\\d?)?:)?`;

@@ -2,7 +2,7 @@
 
 import * as z from 'zod/mini';
 import { boundedString } from '../base/length-checks.ts';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { hasLogin, parseUrl } from '../base/urls.ts';
 
 /** Without TLS, others on the network could replace the keys or read the tokens. */

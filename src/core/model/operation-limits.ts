@@ -3,8 +3,8 @@
  * Listing 5.5), which names them without saying what they do.
  */
 import * as z from 'zod/mini';
-import { limits } from '../base/limits.ts';
-import { durationSchema } from './fields.ts';
+import { limits } from '../base/limits/limits.ts';
+import { durationSchema } from './spec/fields.ts';
 
 /** It needs no resource. */
 export const DEFAULT_QUEUE = 'default';

@@ -4,8 +4,8 @@
  * the secrets of a service.
  */
 import type { Result } from '../base/result.ts';
-import type { PlacementPolicyName, Position } from './service.ts';
-import type { ResourceVector } from './summary.ts';
+import type { ResourceVector } from './messages/summary.ts';
+import type { PlacementPolicyName, Position } from './spec/service.ts';
 
 export interface PolicyService {
   readonly name: string;

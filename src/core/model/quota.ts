@@ -9,7 +9,7 @@ import {
   parseCores,
   roundBytes,
 } from '../base/quantity.ts';
-import { quantity } from './fields.ts';
+import { quantity } from './spec/fields.ts';
 
 export const QUOTA_RESOURCES = ['cpu', 'memory', 'disk', 'instances', 'tasks', 'nodes'] as const;
 export type QuotaResource = (typeof QUOTA_RESOURCES)[number];

@@ -1,13 +1,13 @@
 /** The requests that change the state of an orchestrator, in the form of its state machine. */
-import type { RecordedAction } from './audit.ts';
+import type { RecordedAction } from '../../features/audit/core/schema.ts';
+import type { TaskWork } from '../../features/tasks/core/task-messages.ts';
 import type { ErrorCode, ErrorDetail } from './errors.ts';
 import type { LabelChanges } from './labels.ts';
-import type { ChildKind } from './membership.ts';
+import type { ChildKind } from './messages/membership.ts';
 import type { ObjectValue } from './object.ts';
-import type { ReplicaAnnouncement, ReplicaRole } from './replicas.ts';
-import type { Position, ServiceSpec } from './service.ts';
-import type { TaskWork } from './task-messages.ts';
+import type { Position, ServiceSpec } from './spec/service.ts';
 import type { TokenRole } from './token.ts';
+import type { ReplicaAnnouncement, ReplicaRole } from './views/replicas.ts';
 
 /** `id` is chosen by the client. If there is such a run, the request does nothing. */
 export interface RunRequest {

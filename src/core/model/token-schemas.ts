@@ -1,7 +1,7 @@
 /** The request for a new token, and its answer. */
 import * as z from 'zod/mini';
-import { durationSchema } from './fields.ts';
-import { nameSchema } from './service.ts';
+import { durationSchema } from './spec/fields.ts';
+import { nameSchema } from './spec/service.ts';
 import { TOKEN_ROLES } from './token.ts';
 
 export const createTokenBodySchema = z.strictObject({

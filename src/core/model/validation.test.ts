@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import * as z from 'zod/mini';
-import { limits } from '../base/limits.ts';
-import { serviceSchema } from './service.ts';
+import { limits } from '../base/limits/limits.ts';
+import { serviceSchema } from './spec/service.ts';
 import { formatPath, validate } from './validation.ts';
 
 function service(spec: Record<string, unknown>, extra: Record<string, unknown> = {}): unknown {

@@ -6,7 +6,7 @@
  * takes precedence.
  */
 import * as z from 'zod/mini';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { ok, type Result, refused } from '../base/result.ts';
 import type { ErrorDetail } from './errors.ts';
 

@@ -1,26 +1,27 @@
 /** What the parts of one orchestrator share: its state, what it observes, and the present step. */
-import { LatestByOwner } from '../base/latest-by-owner.ts';
-import { limits } from '../base/limits.ts';
-import type { Leadership } from '../model/leadership.ts';
-import type { PlaceValues } from '../model/templates.ts';
-import type { EventView } from '../model/views.ts';
-import { ParentReports } from '../tasks/parent-reports.ts';
-import { ChangeFeed } from './change-feed.ts';
-import type { NewEvent } from './changes.ts';
-import { ClusterGossip } from './cluster-gossip.ts';
+
+import { ClusterGossip } from '../../features/micro-clouds/core/orchestrator/cluster-gossip.ts';
+import type { ScalingStatus } from '../../features/micro-clouds/core/orchestrator/scaling-watch.ts';
+import { ParentReports } from '../../features/tasks/core/parent-reports.ts';
+import { PublishedPorts } from '../../services/connections/core/published-ports.ts';
+import { UserContext } from '../../services/self-organising/core/user-context.ts';
+import { LatestByOwner } from '../base/collections/latest-by-owner.ts';
+import { limits } from '../base/limits/limits.ts';
+import type { Leadership } from '../model/messages/leadership.ts';
+import type { PlaceValues } from '../model/spec/templates.ts';
+import type { EventView } from '../model/views/views.ts';
+import { DiskQuotaSender } from './children/disk-quota-sender.ts';
+import { isSilent } from './children/failure-detection.ts';
+import { Observations } from './children/observations.ts';
 import type { OrchestratorEffect, OrchestratorInit } from './contract.ts';
-import { DiskQuotaSender } from './disk-quota-sender.ts';
-import { isSilent } from './failure-detection.ts';
 import { GroupFeatures } from './group-features.ts';
-import { NodeUses } from './node-uses.ts';
-import { Observations } from './observations.ts';
-import { PublishedPorts } from './published-ports.ts';
-import { ReadingSums } from './reading-sums.ts';
-import type { ScalingStatus } from './scaling-watch.ts';
-import { OrchestratorState } from './state.ts';
+import { ChangeFeed } from './state/change-feed.ts';
+import type { NewEvent } from './state/changes.ts';
+import { OrchestratorState } from './state/state.ts';
 import { StepBudget } from './step-budget.ts';
-import { UserContext } from './user-context.ts';
-import type { ViewContext } from './views.ts';
+import { NodeUses } from './views/node-uses.ts';
+import { ReadingSums } from './views/reading-sums.ts';
+import type { ViewContext } from './views/views.ts';
 
 /** After it began to observe, an orchestrator gives its children this long to connect. */
 const CONNECT_WITHIN_MS = 10_000;

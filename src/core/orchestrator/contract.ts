@@ -1,22 +1,22 @@
 /** What an orchestrator takes in, what it returns, and its settings. */
 
+import type { Sender } from '../../features/audit/core/schema.ts';
+import type { Formation } from '../../features/micro-clouds/core/formation.ts';
+import type { NextStart } from '../../features/tasks/core/orchestrator/task-schedules.ts';
+import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
 import type { Random } from '../base/prng.ts';
-import type { Sender } from '../model/audit.ts';
-import type { Formation } from '../model/formation.ts';
-import type { Leadership } from '../model/leadership.ts';
-import type { DesiredMessage, DownMessage, UpMessage } from '../model/messages.ts';
-import type { PeerReport } from '../model/peer-report.ts';
+import type { Leadership } from '../model/messages/leadership.ts';
+import type { DesiredMessage, DownMessage, UpMessage } from '../model/messages/messages.ts';
+import type { PeerReport } from '../model/messages/peer-report.ts';
 import type { PolicyAnswer, PolicyQuestion } from '../model/policy-module.ts';
-import type { PortFailure } from '../model/publish.ts';
-import type { LeadershipMode, ReplicaRecord } from '../model/replicas.ts';
 import type { ClientRequest } from '../model/requests.ts';
-import type { PlacementPolicyName, Position } from '../model/service.ts';
-import type { TaskReport } from '../model/task-messages.ts';
-import type { EventView } from '../model/views.ts';
+import type { PortFailure } from '../model/spec/publish.ts';
+import type { PlacementPolicyName, Position } from '../model/spec/service.ts';
+import type { LeadershipMode, ReplicaRecord } from '../model/views/replicas.ts';
+import type { EventView } from '../model/views/views.ts';
 import type { Verdict } from '../swim/contract.ts';
-import type { NewEvent, RequestAnswer } from './changes.ts';
-import type { Hash } from './hash-chain.ts';
-import type { NextStart } from './task-schedules.ts';
+import type { NewEvent, RequestAnswer } from './state/changes.ts';
+import type { Hash } from './state/hash-chain.ts';
 
 export type OrchestratorInput =
   | { readonly type: 'snapshotRestored'; readonly snapshot: string; readonly index: number }

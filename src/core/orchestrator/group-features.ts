@@ -4,7 +4,7 @@
  */
 import { commonFeatures, type Feature, withFeatures } from '../model/features.ts';
 import type { OrchestratorInit } from './contract.ts';
-import type { OrchestratorState } from './state.ts';
+import type { OrchestratorState } from './state/state.ts';
 
 export interface GroupFeaturesComponents {
   readonly init: OrchestratorInit;

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { sha256 } from '../../drivers/sha256.ts';
-import { limits } from '../base/limits.ts';
-import { ALONE } from '../model/leadership.ts';
-import { upMessageSchema } from '../model/messages.ts';
-import { serviceSpecSchema } from '../model/service.ts';
-import { apply } from './apply.ts';
-import { decodeCommand } from './commands.ts';
+import { serviceView } from '../../services/reconcile/core/service-views.ts';
+import { limits } from '../base/limits/limits.ts';
+import { ALONE } from '../model/messages/leadership.ts';
+import { upMessageSchema } from '../model/messages/messages.ts';
+import { serviceSpecSchema } from '../model/spec/service.ts';
 import { Orchestrator } from './orchestrator.ts';
-import { serviceView } from './service-views.ts';
-import { assertState, OrchestratorState } from './state.ts';
+import { apply } from './state/apply.ts';
+import { decodeCommand } from './state/commands.ts';
+import { assertState, OrchestratorState } from './state/state.ts';
 import { INIT, reportOf, TestOrchestrator, web } from './testing/site.ts';
-import { instanceView } from './views.ts';
+import { instanceView } from './views/views.ts';
 
 describe('an orchestrator', () => {
   it('spreads a service over its nodes and shows it running once they say so', () => {

@@ -25,45 +25,48 @@
  *  I6. A replica never sends a child a desired state older than the child already has.
  */
 
-import type { Leadership } from '../model/leadership.ts';
-import type { DesiredMessage } from '../model/messages.ts';
-import type { PeerReport } from '../model/peer-report.ts';
-import type { RebalanceRequest } from '../model/rebalance.ts';
-import type { ServiceDirectory, ServiceUsersView } from '../model/self-organising.ts';
-import type { ServiceSpec } from '../model/service.ts';
-import type { EventView, RefusalView } from '../model/views.ts';
-import { digestOfEntries } from './access-sender.ts';
-import { AlertRounds } from './alert-rounds.ts';
-import { apply } from './apply.ts';
-import { ChildSessions } from './child-sessions.ts';
-import { CleanupRounds } from './cleanup-rounds.ts';
-import { ClusterStatus } from './cluster-status.ts';
-import { decodeCommand } from './commands.ts';
+import { AlertRounds } from '../../features/alerts/core/alert-rounds.ts';
+import { FormationRounds } from '../../features/micro-clouds/core/orchestrator/formation-rounds.ts';
+import { PoolIndex } from '../../features/micro-clouds/core/orchestrator/pool-index.ts';
+import { TaskRounds } from '../../features/tasks/core/orchestrator/task-rounds.ts';
+import { DecisionRounds } from '../../services/reconcile/core/decision-rounds.ts';
+import { ReconcileQueue } from '../../services/reconcile/core/reconcile-queue.ts';
+import { ModulePlacer } from '../../services/scheduling/core/module-placer.ts';
+import {
+  type RebalanceSurvey,
+  surveyForRebalance,
+} from '../../services/scheduling/core/movable-instances.ts';
+import { Placer } from '../../services/scheduling/core/placer.ts';
+import { serviceDirectory } from '../../services/self-organising/core/service-directory.ts';
+import { SiblingGrids } from '../../services/self-organising/core/sibling-grids.ts';
+import { serviceUsersView } from '../../services/self-organising/core/user-views.ts';
+import { VolumeRounds } from '../../services/volumes/core/volume-rounds.ts';
+import type { Leadership } from '../model/messages/leadership.ts';
+import type { DesiredMessage } from '../model/messages/messages.ts';
+import type { PeerReport } from '../model/messages/peer-report.ts';
+import type { ServiceDirectory, ServiceUsersView } from '../model/spec/self-organising.ts';
+import type { ServiceSpec } from '../model/spec/service.ts';
+import type { RebalanceRequest } from '../model/views/rebalance.ts';
+import type { EventView, RefusalView } from '../model/views/views.ts';
+import { digestOfEntries } from './access/access-sender.ts';
+import { ChildSessions } from './children/child-sessions.ts';
+import { CleanupRounds } from './children/cleanup-rounds.ts';
 import { OrchestratorContext } from './context.ts';
 import { takeContextInput } from './context-inputs.ts';
 import type { OrchestratorEffect, OrchestratorInit, OrchestratorInput } from './contract.ts';
-import { DecisionRounds } from './decision-rounds.ts';
-import { FormationRounds } from './formation-rounds.ts';
-import type { LeadershipRole } from './leadership-role.ts';
-import { ModulePlacer } from './module-placer.ts';
-import { type RebalanceSurvey, surveyForRebalance } from './movable-instances.ts';
-import { OnDemandRole } from './on-demand-role.ts';
-import { ParentSession } from './parent-session.ts';
-import { Placer } from './placer.ts';
-import { PoolIndex } from './pool-index.ts';
-import { ProposalTracker } from './proposal-tracker.ts';
-import { type ChangeReaders, publishChanges, publishEvents } from './publish-changes.ts';
-import { ReconcileQueue } from './reconcile-queue.ts';
+import type { LeadershipRole } from './leadership/leadership-role.ts';
+import { OnDemandRole } from './leadership/on-demand-role.ts';
+import { ProposalTracker } from './leadership/proposal-tracker.ts';
+import { StandingRole } from './leadership/standing-role.ts';
+import { ClusterStatus } from './parent/cluster-status.ts';
+import { ParentSession } from './parent/parent-session.ts';
 import type { Rounds } from './rounds.ts';
-import { serviceDirectory } from './service-directory.ts';
-import { SiblingGrids } from './sibling-grids.ts';
-import { Snapshots } from './snapshots.ts';
-import { StandingRole } from './standing-role.ts';
-import type { OrchestratorState } from './state.ts';
-import { TaskRounds } from './task-rounds.ts';
-import { serviceUsersView } from './user-views.ts';
-import type { ViewContext } from './views.ts';
-import { VolumeRounds } from './volume-rounds.ts';
+import { apply } from './state/apply.ts';
+import { decodeCommand } from './state/commands.ts';
+import { type ChangeReaders, publishChanges, publishEvents } from './state/publish-changes.ts';
+import { Snapshots } from './state/snapshots.ts';
+import type { OrchestratorState } from './state/state.ts';
+import type { ViewContext } from './views/views.ts';
 
 export class Orchestrator {
   readonly pool: PoolIndex;

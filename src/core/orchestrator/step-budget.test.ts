@@ -1,6 +1,6 @@
 /** Work that takes several steps has the same result as work in one step. */
 import { expect, it } from 'vitest';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import type { OrchestratorInit } from './contract.ts';
 import { reportOf, TestOrchestrator, web } from './testing/site.ts';
 

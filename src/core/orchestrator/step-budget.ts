@@ -2,7 +2,7 @@
  * Limits the work of one step (ADR 0045). Work that does not fit waits for the next step, which the
  * effect `continueWork` asks for. Any other input continues it too.
  */
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 
 export class StepBudget {
   /** How many children or instances one step looks at. */

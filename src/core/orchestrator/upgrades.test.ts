@@ -1,6 +1,6 @@
 /** What an orchestrator does while it, or one of its nodes, is upgraded (ADR 0035). */
 import { expect, test } from 'vitest';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { onTrial } from '../model/features.ts';
 import { TestOrchestrator, web } from './testing/site.ts';
 

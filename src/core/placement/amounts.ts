@@ -1,5 +1,5 @@
 /** Amounts of resources and distances, as users read them in the reason for a refusal. */
-import type { ResourceVector } from '../model/summary.ts';
+import type { ResourceVector } from '../model/messages/summary.ts';
 
 type ResourceName = Exclude<keyof ResourceVector, 'devices'>;
 const RESOURCES: readonly ResourceName[] = ['cpuMilli', 'memoryBytes', 'diskBytes'];

@@ -11,8 +11,8 @@ import { distanceKm, leastDistanceKm } from '../capacity/geo.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
 import { type Feature, hasFeature, versionOf } from '../model/features.ts';
 import { isTrustedLabel } from '../model/labels.ts';
-import { type SummaryGroup, UNCLEAR } from '../model/summary.ts';
-import { nameOfVariant, type Variant } from '../model/variant-schema.ts';
+import { type SummaryGroup, UNCLEAR } from '../model/messages/summary.ts';
+import { nameOfVariant, type Variant } from '../model/spec/variant-schema.ts';
 import { distanceText } from './amounts.ts';
 import type { Candidate, Demand } from './requirement.ts';
 

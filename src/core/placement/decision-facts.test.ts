@@ -3,9 +3,9 @@
  * that the explainer gives.
  */
 import { expect, it } from 'vitest';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { summaryOfNode } from '../capacity/summaries.ts';
-import { serviceSpecSchema } from '../model/service.ts';
+import { serviceSpecSchema } from '../model/spec/service.ts';
 import type { Candidate } from './requirement.ts';
 import { place } from './testing/place.ts';
 

@@ -3,7 +3,7 @@
  * others how many were rejected for which reason.
  */
 import { busyFraction } from '../capacity/load.ts';
-import type { CandidateFacts, RejectionReason } from '../model/decisions.ts';
+import type { CandidateFacts, RejectionReason } from '../model/views/decisions.ts';
 import type { PlacementRefusalKind } from './constraints.ts';
 import type { Candidate, Demand } from './requirement.ts';
 

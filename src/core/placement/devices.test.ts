@@ -1,11 +1,11 @@
 /** Devices in summaries and in placement. */
 import { expect, test } from 'vitest';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { mergeSummaries } from '../capacity/summaries.ts';
 import { withDevices } from '../capacity/vectors.ts';
-import type { DeviceCounts } from '../model/devices.ts';
 import { featuresFor } from '../model/features.ts';
-import { summarySchema } from '../model/summary.ts';
+import { summarySchema } from '../model/messages/summary.ts';
+import type { DeviceCounts } from '../model/spec/devices.ts';
 import { explain } from './explain.ts';
 import { type Candidate, demandOf } from './requirement.ts';
 import { reserveDemand } from './scoring.ts';

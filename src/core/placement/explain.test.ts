@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { RefusalView } from '../model/views.ts';
+import type { RefusalView } from '../model/views/views.ts';
 import { summariseRefusals } from './explain.ts';
 
 const refusals = (...details: readonly (readonly [kind: string, detail: string])[]) =>

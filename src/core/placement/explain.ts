@@ -1,8 +1,8 @@
 /** Why a candidate cannot take a demand, in words for the user who waits for it. */
 import { includeUnavailable } from '../capacity/summaries.ts';
 import { fits, ZERO } from '../capacity/vectors.ts';
-import type { SummaryGroup } from '../model/summary.ts';
-import type { RefusalView } from '../model/views.ts';
+import type { SummaryGroup } from '../model/messages/summary.ts';
+import type { RefusalView } from '../model/views/views.ts';
 import { lacking, lackingDevice } from './amounts.ts';
 import { CANDIDATE_CONSTRAINTS, NO, type PlacementRefusalKind } from './constraints.ts';
 import type { Candidate, Demand } from './requirement.ts';

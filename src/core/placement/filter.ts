@@ -4,7 +4,7 @@
  * both.
  */
 import { fits } from '../capacity/vectors.ts';
-import type { SummaryGroup } from '../model/summary.ts';
+import type { SummaryGroup } from '../model/messages/summary.ts';
 import {
   CANDIDATE_CONSTRAINTS,
   type Certainty,

@@ -4,8 +4,8 @@
  * itself, or in one child cluster.
  */
 import { add, fits, ZERO } from '../capacity/vectors.ts';
-import type { PlacementPolicyName } from '../model/service.ts';
-import type { ResourceVector } from '../model/summary.ts';
+import type { ResourceVector } from '../model/messages/summary.ts';
+import type { PlacementPolicyName } from '../model/spec/service.ts';
 import { evaluate } from './filter.ts';
 import { Ranking } from './ranking.ts';
 import type { Candidate, Demand } from './requirement.ts';

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { distanceKm } from '../capacity/geo.ts';
 import { mergeSummaries, type NodeCapacity, summaryOfNode } from '../capacity/summaries.ts';
 import { fits, requirementOf, subtract } from '../capacity/vectors.ts';
-import { PLACEMENT_POLICIES, serviceSpecSchema } from '../model/service.ts';
+import { PLACEMENT_POLICIES, serviceSpecSchema } from '../model/spec/service.ts';
 import { explain } from './explain.ts';
 import { evaluate } from './filter.ts';
 import { Ranking } from './ranking.ts';

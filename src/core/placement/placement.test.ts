@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { PlacementPolicyName } from '../model/service.ts';
-import { UNCLEAR } from '../model/summary.ts';
+import { UNCLEAR } from '../model/messages/summary.ts';
+import type { PlacementPolicyName } from '../model/spec/service.ts';
 import type { Candidate, Requirement } from './requirement.ts';
 import { cluster, GIB, node, wanting } from './testing/candidates.ts';
 import { place, placeMany, reserveFor } from './testing/place.ts';

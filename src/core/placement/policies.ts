@@ -6,8 +6,8 @@ import { distanceKm, HALF_WAY_ROUND_KM } from '../capacity/geo.ts';
 import { busyFraction } from '../capacity/load.ts';
 import { tightestPoint } from '../capacity/reserve.ts';
 import { tightness } from '../capacity/vectors.ts';
-import type { PlacementPolicyName } from '../model/service.ts';
-import type { Summary, SummaryGroup } from '../model/summary.ts';
+import type { Summary, SummaryGroup } from '../model/messages/summary.ts';
+import type { PlacementPolicyName } from '../model/spec/service.ts';
 import type { Demand } from './requirement.ts';
 
 /** What a policy knows of a candidate. */

@@ -1,9 +1,9 @@
 /** Describes candidates for a policy module. */
 import { enclose } from '../capacity/geo.ts';
 import { compareText } from '../capacity/groups.ts';
+import type { SummaryGroup } from '../model/messages/summary.ts';
 import type { PolicyCandidate, PolicyQuestion, PolicyService } from '../model/policy-module.ts';
-import type { Position } from '../model/service.ts';
-import type { SummaryGroup } from '../model/summary.ts';
+import type { Position } from '../model/spec/service.ts';
 import type { Candidate } from './requirement.ts';
 
 export function questionOf(

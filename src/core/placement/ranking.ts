@@ -8,12 +8,12 @@
  *      the others.
  *  K3. The heap contains each candidate that fits once.
  */
-import { Heap } from '../base/heap.ts';
-import { limits } from '../base/limits.ts';
+import { Heap } from '../base/collections/heap.ts';
+import { limits } from '../base/limits/limits.ts';
 import { reserve } from '../capacity/reserve.ts';
-import type { PlacementFacts, RejectionReason } from '../model/decisions.ts';
-import type { PlacementPolicyName } from '../model/service.ts';
-import type { Summary } from '../model/summary.ts';
+import type { Summary } from '../model/messages/summary.ts';
+import type { PlacementPolicyName } from '../model/spec/service.ts';
+import type { PlacementFacts, RejectionReason } from '../model/views/decisions.ts';
 import { rejectionReason } from './decision-facts.ts';
 import { POLICIES } from './policies.ts';
 import type { Candidate, Demand } from './requirement.ts';

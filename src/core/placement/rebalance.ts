@@ -13,15 +13,15 @@
  *  RB4. No instance moves to a child that the policy module excludes.
  */
 import { must } from '../base/assert.ts';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { compareText } from '../capacity/groups.ts';
 import { freeFraction } from '../capacity/load.ts';
 import { release } from '../capacity/reserve.ts';
 import { add } from '../capacity/vectors.ts';
+import type { SummaryGroup } from '../model/messages/summary.ts';
 import type { PolicyQuestion, PolicyScores, PolicyService } from '../model/policy-module.ts';
-import type { RebalanceMove, RebalancePlan } from '../model/rebalance.ts';
-import type { PlacementPolicyName } from '../model/service.ts';
-import type { SummaryGroup } from '../model/summary.ts';
+import type { PlacementPolicyName } from '../model/spec/service.ts';
+import type { RebalanceMove, RebalancePlan } from '../model/views/rebalance.ts';
 import { evaluate } from './filter.ts';
 import { POLICIES } from './policies.ts';
 import { questionOf } from './policy-question.ts';

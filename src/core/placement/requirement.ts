@@ -7,10 +7,10 @@ import { canonicalArchitecture } from '../capacity/architecture.ts';
 import type { Point } from '../capacity/geo.ts';
 import { fits, requirementOf } from '../capacity/vectors.ts';
 import { type Feature, featuresFor } from '../model/features.ts';
-import type { RuntimeName, ServiceSpec } from '../model/service.ts';
-import { isSamePlace } from '../model/spec-change.ts';
-import type { ResourceVector, Summary } from '../model/summary.ts';
-import type { Variant } from '../model/variant-schema.ts';
+import type { ResourceVector, Summary } from '../model/messages/summary.ts';
+import type { RuntimeName, ServiceSpec } from '../model/spec/service.ts';
+import { isSamePlace } from '../model/spec/spec-change.ts';
+import type { Variant } from '../model/spec/variant-schema.ts';
 import { type GroupConstraint, groupConstraintsOf } from './constraints.ts';
 
 export interface Requirement {

@@ -9,12 +9,12 @@
  *  P4. Placing n instances at once chooses as placing one instance n times.
  */
 import { assert, must } from '../base/assert.ts';
-import type { HeapItem } from '../base/heap.ts';
+import type { HeapItem } from '../base/collections/heap.ts';
 import { textHash } from '../base/text-hash.ts';
 import { compareText } from '../capacity/groups.ts';
 import { reserve } from '../capacity/reserve.ts';
-import type { CandidateFacts } from '../model/decisions.ts';
-import type { Summary } from '../model/summary.ts';
+import type { Summary } from '../model/messages/summary.ts';
+import type { CandidateFacts } from '../model/views/decisions.ts';
 import type { PlacementRefusalKind } from './constraints.ts';
 import { candidateFacts } from './decision-facts.ts';
 import { explain, type PlacementRefusal } from './explain.ts';

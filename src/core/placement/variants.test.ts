@@ -1,8 +1,8 @@
 /** Placement of a service with variants, on nodes and in clusters. */
 import { expect, test } from 'vitest';
 import { withFeatures } from '../model/features.ts';
-import { readSpec } from '../model/stored-spec.ts';
-import { UNCLEAR } from '../model/summary.ts';
+import { UNCLEAR } from '../model/messages/summary.ts';
+import { readSpec } from '../model/spec/stored-spec.ts';
 import { explain } from './explain.ts';
 import { evaluate } from './filter.ts';
 import { type Candidate, demandOf } from './requirement.ts';

@@ -4,17 +4,18 @@
  * self-organising service has: the number of copies that the cluster may run (QU4). The cluster
  * reports how many it wants, and divides its share among its own children in the same way.
  */
+
+import { isForEachPlace } from '../../services/reconcile/core/places.ts';
+import type { ServicePlan } from '../../services/reconcile/core/service-plan.ts';
+import { confirmShares, mostCopiesOf } from '../../services/self-organising/core/shares.ts';
 import { must } from '../base/assert.ts';
 import { namespaceOf } from '../base/namespaces.ts';
 import { countFitting, explainScarcity } from '../capacity/quota-use.ts';
-import type { InstanceReport } from '../model/messages.ts';
-import type { Decision } from '../orchestrator/commands.ts';
-import { isForEachPlace } from '../orchestrator/places.ts';
-import type { InstanceRecord, ServiceRecord } from '../orchestrator/records.ts';
-import type { ServicePlan } from '../orchestrator/service-plan.ts';
-import { confirmShares, mostCopiesOf } from '../orchestrator/shares.ts';
-import type { OrchestratorState } from '../orchestrator/state.ts';
-import type { ViewContext } from '../orchestrator/views.ts';
+import type { InstanceReport } from '../model/messages/messages.ts';
+import type { Decision } from '../orchestrator/state/commands.ts';
+import type { InstanceRecord, ServiceRecord } from '../orchestrator/state/records.ts';
+import type { OrchestratorState } from '../orchestrator/state/state.ts';
+import type { ViewContext } from '../orchestrator/views/views.ts';
 import {
   countCopies,
   countedInstances,

@@ -1,17 +1,18 @@
 /** Refuses a request that would raise the use of a namespace to more than its quota (QU1). */
-import { limits } from '../base/limits.ts';
+
+import { withContents } from '../../services/reconcile/core/contents.ts';
+import { isForEachPlace, replicasOf } from '../../services/reconcile/core/places.ts';
+import { replicasAfter } from '../../services/reconcile/core/service-requests.ts';
+import { rollbackTarget, specOf } from '../../services/rollouts/core/versions.ts';
+import { limits } from '../base/limits/limits.ts';
 import { namespaceOf, namespaceOfId, namespaceOfKey } from '../base/namespaces.ts';
 import { addUse, explainScarcity, NO_USE } from '../capacity/quota-use.ts';
 import type { QuotaUse } from '../model/quota.ts';
 import type { ClientRequest, RequestRefusal } from '../model/requests.ts';
-import type { ServiceSpec } from '../model/service.ts';
-import { changeOf } from '../model/spec-change.ts';
-import { withContents } from '../orchestrator/contents.ts';
-import { isForEachPlace, replicasOf } from '../orchestrator/places.ts';
-import type { RequestOf } from '../orchestrator/request-handler.ts';
-import { replicasAfter } from '../orchestrator/service-requests.ts';
-import type { OrchestratorState } from '../orchestrator/state.ts';
-import { rollbackTarget, specOf } from '../orchestrator/versions.ts';
+import type { ServiceSpec } from '../model/spec/service.ts';
+import { changeOf } from '../model/spec/spec-change.ts';
+import type { RequestOf } from '../orchestrator/state/request-handler.ts';
+import type { OrchestratorState } from '../orchestrator/state/state.ts';
 import {
   bytesOf,
   countCopies,

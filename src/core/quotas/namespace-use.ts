@@ -10,24 +10,28 @@
  *  QU4. A cluster creates no more instances for each place than its parent has allowed beforehand.
  */
 
+import type { ScalingPolicySpec } from '../../features/micro-clouds/core/kinds/scaling-policy/schema.ts';
+import { isOpen } from '../../features/micro-clouds/core/orchestrator/formation-records.ts';
+import { clustersOf, type TopologySpec } from '../../features/micro-clouds/core/topology.ts';
+import type { QuotaLookup } from '../../features/tasks/core/task-quotas.ts';
+import { isForEachPlace, OWN_NODES } from '../../services/reconcile/core/places.ts';
+import { lastWorking, presentVersion } from '../../services/rollouts/core/versions.ts';
+import { mostCopiesOf } from '../../services/self-organising/core/shares.ts';
 import { must } from '../base/assert.ts';
 import { namespaceOf } from '../base/namespaces.ts';
 import { addUse, largestUse, NO_USE, useOfOne } from '../capacity/quota-use.ts';
 import { requirementOf } from '../capacity/vectors.ts';
 import { servicesIn } from '../kinds/namespace/rules.ts';
 import type { NamespaceSpec } from '../kinds/namespace/schema.ts';
-import type { ScalingPolicySpec } from '../kinds/scaling-policy/schema.ts';
-import type { BlobReference } from '../model/artifact.ts';
 import { exceededResources, formatQuotaAmount, type Quota, type QuotaUse } from '../model/quota.ts';
-import type { ServiceSpec } from '../model/service.ts';
-import { clustersOf, type TopologySpec } from '../model/topology.ts';
-import { isOpen } from '../orchestrator/formation-records.ts';
-import { isForEachPlace, OWN_NODES } from '../orchestrator/places.ts';
-import type { InstanceRecord, ResourceRecord, ServiceRecord } from '../orchestrator/records.ts';
-import { mostCopiesOf } from '../orchestrator/shares.ts';
-import type { OrchestratorState } from '../orchestrator/state.ts';
-import { lastWorking, presentVersion } from '../orchestrator/versions.ts';
-import type { QuotaLookup } from '../tasks/task-quotas.ts';
+import type { BlobReference } from '../model/spec/artifact.ts';
+import type { ServiceSpec } from '../model/spec/service.ts';
+import type {
+  InstanceRecord,
+  ResourceRecord,
+  ServiceRecord,
+} from '../orchestrator/state/records.ts';
+import type { OrchestratorState } from '../orchestrator/state/state.ts';
 
 export function quotaOf(state: OrchestratorState, namespace: string): Quota | undefined {
   // Parsed when it was applied.

@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
+import { scalingPolicySchema } from '../../features/micro-clouds/core/kinds/scaling-policy/schema.ts';
+import { topologySpecSchema } from '../../features/micro-clouds/core/topology.ts';
+import { waitingRunView } from '../../features/tasks/core/orchestrator/task-places.ts';
+import { taskSpecSchema, workOf } from '../../features/tasks/core/task.ts';
+import { serviceView } from '../../services/reconcile/core/service-views.ts';
 import { must } from '../base/assert.ts';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { namespaceKind } from '../kinds/namespace/kind.ts';
 import { namespaceSchema } from '../kinds/namespace/schema.ts';
-import { scalingPolicySchema } from '../kinds/scaling-policy/schema.ts';
 import { withFeatures } from '../model/features.ts';
 import type { ClientRequest } from '../model/requests.ts';
-import { taskSpecSchema, workOf } from '../model/task.ts';
-import { topologySpecSchema } from '../model/topology.ts';
-import { apply } from '../orchestrator/apply.ts';
-import type { Command } from '../orchestrator/commands.ts';
-import { serviceView } from '../orchestrator/service-views.ts';
-import { OrchestratorState } from '../orchestrator/state.ts';
-import { waitingRunView } from '../orchestrator/task-places.ts';
+import { apply } from '../orchestrator/state/apply.ts';
+import type { Command } from '../orchestrator/state/commands.ts';
+import { OrchestratorState } from '../orchestrator/state/state.ts';
 import { INIT, reportOf, TestOrchestrator, web } from '../orchestrator/testing/site.ts';
 import { useOf } from './namespace-use.ts';
 

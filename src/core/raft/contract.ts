@@ -3,7 +3,7 @@
  * out.
  */
 import type { Proposal } from '../log/proposal-queue.ts';
-import type { ProposalFate } from '../model/leadership.ts';
+import type { ProposalFate } from '../model/messages/leadership.ts';
 import type { Membership, MembershipChange, ReplicaId } from './membership.ts';
 import type { RaftEntry, RaftMessage, SnapshotMetadata } from './messages.ts';
 

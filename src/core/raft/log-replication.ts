@@ -2,7 +2,7 @@
  * Replication as a leader does it (sections 5.3 and 5.4): sends entries and heartbeats, evaluates
  * the responses, and commits what a quorum has on disk. append-receiver.ts is the other side.
  */
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { IDLE_AFTER_MS } from './idleness.ts';
 import { isOnlyVoter, type ReplicaId } from './membership.ts';
 import type { RaftMessageOf } from './messages.ts';

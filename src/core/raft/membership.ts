@@ -4,8 +4,8 @@
  * previous membership is in force again.
  */
 import { assert, must, unreachable } from '../base/assert.ts';
-import { limits } from '../base/limits.ts';
-import type { ReplicaRole } from '../model/replicas.ts';
+import { limits } from '../base/limits/limits.ts';
+import type { ReplicaRole } from '../model/views/replicas.ts';
 
 /** The random uid of a replica's data directory. A machine with a new disk is a new replica. */
 export type ReplicaId = string;

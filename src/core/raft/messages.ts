@@ -3,7 +3,7 @@
  * 9.6). They are plain values. adapters/peer/frames.ts turns them into bytes, and validates them on
  * arrival.
  */
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import type { Membership, ReplicaId } from './membership.ts';
 
 /**

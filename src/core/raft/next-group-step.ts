@@ -8,7 +8,7 @@
  *  V2. Changes of the leader itself come last, after it has transferred the leadership.
  *  V3. Nothing changes if no voter is desired, so a group is never left without voters.
  */
-import type { ReplicaRecord } from '../model/replicas.ts';
+import type { ReplicaRecord } from '../model/views/replicas.ts';
 import {
   type Membership,
   type MembershipChange,

@@ -5,7 +5,7 @@
  *   replicate  known: messages follow each other without waiting, up to a limit
  *   snapshot   the follower needs compacted entries: it receives the snapshot, one piece at a time
  */
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import type { SnapshotMetadata } from './messages.ts';
 import { RoundTrip } from './round-trip.ts';
 

@@ -8,8 +8,8 @@
  *   entry 5 of term 3 is committed    dropped; it will never be committed
  *   a snapshot up to 6 is received    dropped; the outcome is unknown
  */
-import { limits } from '../base/limits.ts';
-import type { ProposalFate } from '../model/leadership.ts';
+import { limits } from '../base/limits/limits.ts';
+import type { ProposalFate } from '../model/messages/leadership.ts';
 import type { CommittedEntry } from './contract.ts';
 import type { LeadershipTransfer } from './leadership-transfer.ts';
 import type { LogReplication } from './log-replication.ts';

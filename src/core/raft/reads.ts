@@ -10,7 +10,7 @@
  *
  * Reads that arrive during a round share the next one.
  */
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import type { ReplicaId } from './membership.ts';
 import type { ReplicaState } from './replica-state.ts';
 

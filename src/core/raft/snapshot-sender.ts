@@ -4,7 +4,7 @@
  * each piece with the number of the next one that it expects.
  */
 import { assert, must } from '../base/assert.ts';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import type { ReplicaId } from './membership.ts';
 import { piecesOf, type RaftMessageOf, type SnapshotMetadata } from './messages.ts';
 import type { Progress } from './progress.ts';

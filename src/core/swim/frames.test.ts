@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { decodeSwimMessage, encodeSwimMessage } from './frames.ts';
 import { ALIVE, FIRST_ALIVE, STATE_MAX, stateOf, UNKNOWN, VOUCHED } from './member-state.ts';
 import type { MemberUpdate, SwimMessage, TablePart } from './messages.ts';

@@ -5,7 +5,7 @@
  */
 import { ByteReader } from '../base/byte-reader.ts';
 import { ByteWriter } from '../base/byte-writer.ts';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { isState, STATE_MAX } from './member-state.ts';
 import type { MemberUpdate, SwimMessage, SwimMessageType, TablePart } from './messages.ts';
 

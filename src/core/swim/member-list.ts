@@ -3,7 +3,7 @@
  * number, and carry the hash of the names, because numbers mean something only with equal lists.
  */
 import { assert } from '../base/assert.ts';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { textHash } from '../base/text-hash.ts';
 
 export interface GossipMember {

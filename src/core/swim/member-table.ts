@@ -3,7 +3,7 @@
  * ones to believe, and returns the verdicts.
  */
 import { assert, must } from '../base/assert.ts';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import type { SwimInit, Verdict } from './contract.ts';
 import type { LocalHealth } from './local-health.ts';
 import type { MemberList } from './member-list.ts';

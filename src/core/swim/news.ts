@@ -2,7 +2,7 @@
  * The updates that this member passes on, each with a limited number of messages (SWIM, section
  * 4.1). A newer state of the same member replaces an older one.
  */
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import type { MemberUpdate } from './messages.ts';
 
 /**

@@ -1,6 +1,6 @@
 /** One member, step by step. test/sim/gossip.test.ts has whole clusters. */
 import { describe, expect, it } from 'vitest';
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import { Prng } from '../base/prng.ts';
 import type { SwimEffect, SwimInput, Verdict } from './contract.ts';
 import { MemberList } from './member-list.ts';

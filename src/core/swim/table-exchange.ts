@@ -6,7 +6,7 @@
  * heard of all others sends one bit for each member instead. These fit one datagram even with ten
  * thousand members, so after some log2 N periods each member knows all.
  */
-import { limits } from '../base/limits.ts';
+import { limits } from '../base/limits/limits.ts';
 import type { MemberTable } from './member-table.ts';
 import type { TablePart } from './messages.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { summaryOfNode } from '../capacity/summaries.ts';
-import type { DesiredMessage, InstanceReport } from '../model/messages.ts';
+import type { DesiredMessage, InstanceReport } from '../model/messages/messages.ts';
 import { type ChildStatus, UplinkSession } from './uplink-session.ts';
 
 const total = { cpuMilli: 1_000, memoryBytes: 1_000, diskBytes: 0 };

@@ -1,7 +1,7 @@
 /**
  * The child's side of a session with its parent, for nodes and clusters. It decides what the child
  * sends, and combines the parent's messages into updates of the desired state. The protocol is in
- * core/model/messages.ts.
+ * core/model/messages/messages.ts.
  *
  * Invariants:
  *  C1. The child sends only its hello until the parent has answered it. Reports contain changes,
@@ -20,25 +20,25 @@
  *      effect. Its old version may come from a log that the parent has lost.
  */
 
-import { limits } from '../base/limits.ts';
+import type { FormationReport } from '../../features/micro-clouds/core/formation.ts';
+import { firstThatFit } from '../../features/tasks/core/result-size.ts';
+import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
+import { limits } from '../base/limits/limits.ts';
 import { withFeatures } from '../model/features.ts';
-import type { FormationReport } from '../model/formation.ts';
 import type {
   DesiredMessage,
   Hello,
   InstanceReport,
   Report,
   SentAssignment,
-} from '../model/messages.ts';
-import { UPLINK_VERSION } from '../model/messages.ts';
-import type { ContentsReport } from '../model/node-contents.ts';
-import type { NodeUse } from '../model/node-use.ts';
-import type { PortFailure, PublishedAddress } from '../model/publish.ts';
-import type { ChildReadings } from '../model/readings.ts';
-import { firstThatFit } from '../model/result-size.ts';
-import { isSameExceptLoad, type Summary } from '../model/summary.ts';
-import type { TaskReport } from '../model/task-messages.ts';
-import type { VolumeReport } from '../model/volume-ids.ts';
+} from '../model/messages/messages.ts';
+import { UPLINK_VERSION } from '../model/messages/messages.ts';
+import type { ContentsReport } from '../model/messages/node-contents.ts';
+import type { NodeUse } from '../model/messages/node-use.ts';
+import type { ChildReadings } from '../model/messages/readings.ts';
+import { isSameExceptLoad, type Summary } from '../model/messages/summary.ts';
+import type { VolumeReport } from '../model/messages/volume-ids.ts';
+import type { PortFailure, PublishedAddress } from '../model/spec/publish.ts';
 
 /** The observed state of a child. The report of an unchanged instance is the same object. */
 export interface ChildStatus {

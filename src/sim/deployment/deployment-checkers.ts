@@ -1,8 +1,8 @@
 /**
  * The invariants of a deployment, checked after each event:
  *
- *  - S1 to S6 of every orchestrator's state (core/orchestrator/state.ts).
- *  - D1 to D4 of its decision records (core/orchestrator/decision-chain.ts).
+ *  - S1 to S6 of every orchestrator's state (core/orchestrator/state/state.ts).
+ *  - D1 to D4 of its decision records (services/scheduling/core/decision-chain.ts).
  *  - A committed entry never changes, and a replay of all entries leads to the present state.
  *  - An instance is created once, and runs on one machine at a time.
  *  - A client that watches an orchestrator sees only valid changes of state, and no change is
@@ -10,14 +10,17 @@
  */
 import { isEqual } from '../../core/base/equal.ts';
 import { canFollow, type InstanceState } from '../../core/model/instance-state.ts';
-import { apply } from '../../core/orchestrator/apply.ts';
-import { decodeCommand } from '../../core/orchestrator/commands.ts';
-import { serviceView } from '../../core/orchestrator/service-views.ts';
-import { assertState, OrchestratorState } from '../../core/orchestrator/state.ts';
-import { childView, instanceView } from '../../core/orchestrator/views.ts';
-import type { ChangedView, OrchestratorDriver } from '../../drivers/orchestrator-driver.ts';
+import { apply } from '../../core/orchestrator/state/apply.ts';
+import { decodeCommand } from '../../core/orchestrator/state/commands.ts';
+import { assertState, OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import { childView, instanceView } from '../../core/orchestrator/views/views.ts';
+import type {
+  ChangedView,
+  OrchestratorDriver,
+} from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import type { LogEntry } from '../../ports/log.ts';
+import { serviceView } from '../../services/reconcile/core/service-views.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { OrchestratorMachine } from '../node-machine.ts';
 import { checkRestoredState } from '../restored-state.ts';

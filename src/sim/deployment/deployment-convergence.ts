@@ -5,15 +5,19 @@
 
 import { must } from '../../core/base/assert.ts';
 import { fits, requirementOf, subtract } from '../../core/capacity/vectors.ts';
-import type { ServiceSpec } from '../../core/model/service.ts';
-import { hasState } from '../../core/model/volume.ts';
+import type { ServiceSpec } from '../../core/model/spec/service.ts';
+import { hasState } from '../../core/model/spec/volume.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
-import { isForEachPlace, OWN_NODES } from '../../core/orchestrator/places.ts';
-import type { ChildState, InstanceRecord, ServiceRecord } from '../../core/orchestrator/records.ts';
-import { assignmentOf } from '../../core/orchestrator/services.ts';
-import { lastWorking, presentVersion, versionOf } from '../../core/orchestrator/versions.ts';
-import { instanceView, type ViewContext } from '../../core/orchestrator/views.ts';
-import { hasVolumes, volumePlaces } from '../../core/orchestrator/volumes.ts';
+import type {
+  ChildState,
+  InstanceRecord,
+  ServiceRecord,
+} from '../../core/orchestrator/state/records.ts';
+import { instanceView, type ViewContext } from '../../core/orchestrator/views/views.ts';
+import { isForEachPlace, OWN_NODES } from '../../services/reconcile/core/places.ts';
+import { assignmentOf } from '../../services/reconcile/core/services.ts';
+import { lastWorking, presentVersion, versionOf } from '../../services/rollouts/core/versions.ts';
+import { hasVolumes, volumePlaces } from '../../services/volumes/core/volumes.ts';
 import type { NodeMachine, OrchestratorMachine } from '../node-machine.ts';
 import type { DeploymentWorld } from './deployment-world.ts';
 

@@ -3,7 +3,7 @@ import type { AgentInit } from '../../core/agent/agent.ts';
 import { assert, must } from '../../core/base/assert.ts';
 import { chance, integerBetween, Prng, pick } from '../../core/base/prng.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import type { RequestAnswer } from '../../core/orchestrator/changes.ts';
+import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import {

@@ -1,15 +1,15 @@
 /**
- * Checks N1 to N3 of self-organising services (core/orchestrator/self-organisation.ts) on the state
- * of all orchestrators, whenever one of them has applied an entry of its log.
+ * Checks N1 to N3 of self-organising services (services/self-organising/core/self-organisation.ts)
+ * on the state of all orchestrators, whenever one of them has applied an entry of its log.
  */
-import type { SelfOrganising } from '../../core/model/self-organising.ts';
+import type { SelfOrganising } from '../../core/model/spec/self-organising.ts';
 import {
   type InstanceRecord,
   NOT_BACK_MS,
   type ServiceRecord,
-} from '../../core/orchestrator/records.ts';
-import { parentKey } from '../../core/orchestrator/services.ts';
-import type { OrchestratorState } from '../../core/orchestrator/state.ts';
+} from '../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import { parentKey } from '../../services/reconcile/core/services.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { OrchestratorMachine } from '../node-machine.ts';
 

@@ -3,10 +3,10 @@
  * repeats each with the same key until it is answered.
  */
 import { chance, integerBetween, pick, type Random } from '../../core/base/prng.ts';
-import { CHECK_KINDS } from '../../core/model/health.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import { type ServiceSpec, serviceSpecSchema } from '../../core/model/service.ts';
-import type { RequestAnswer } from '../../core/orchestrator/changes.ts';
+import { CHECK_KINDS } from '../../core/model/spec/health.ts';
+import { type ServiceSpec, serviceSpecSchema } from '../../core/model/spec/service.ts';
+import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
 import { AcknowledgedServices } from '../acknowledged-services.ts';
 import type { OrchestratorMachine } from '../node-machine.ts';
 import { changeOf, type ServiceHistory, textOf } from '../service-model.ts';

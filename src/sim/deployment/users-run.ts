@@ -5,7 +5,11 @@
  */
 import { chance, integerBetween, Prng, pick, type Random } from '../../core/base/prng.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import { type Position, type ServiceSpec, serviceSpecSchema } from '../../core/model/service.ts';
+import {
+  type Position,
+  type ServiceSpec,
+  serviceSpecSchema,
+} from '../../core/model/spec/service.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import type { RunSummary } from '../kernel/simulated-world.ts';
 import { DeploymentFaults } from './deployment-faults.ts';

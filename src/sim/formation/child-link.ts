@@ -1,6 +1,6 @@
 /** Connects a child with its orchestrator, again and again until it is closed. */
 import { integerBetween } from '../../core/base/prng.ts';
-import type { DownMessage, UpMessage } from '../../core/model/messages.ts';
+import type { DownMessage, UpMessage } from '../../core/model/messages/messages.ts';
 import { type ChildEnd, type ParentEnd, SimulatedConnection } from './connection.ts';
 import type { FormationWorld } from './formation-world.ts';
 

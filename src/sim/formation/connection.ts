@@ -3,7 +3,7 @@
  * the connection ends. Each end notices a broken link for itself.
  */
 import { integerBetween } from '../../core/base/prng.ts';
-import type { DownMessage, UpMessage } from '../../core/model/messages.ts';
+import type { DownMessage, UpMessage } from '../../core/model/messages/messages.ts';
 import type { ChildLinkInit } from './child-link.ts';
 import type { FormationWorld } from './formation-world.ts';
 

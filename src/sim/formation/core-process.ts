@@ -1,14 +1,14 @@
 /** A process that leads an orchestrator: the real core, on a log that outlives the process. */
 import { integerBetween, Prng } from '../../core/base/prng.ts';
-import type { UpMessage } from '../../core/model/messages.ts';
+import type { UpMessage } from '../../core/model/messages/messages.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import type { RequestAnswer } from '../../core/orchestrator/changes.ts';
 import type {
   OrchestratorEffect,
   OrchestratorInit,
   OrchestratorInput,
 } from '../../core/orchestrator/contract.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import { ChildLink, type ChildLinkInit } from './child-link.ts';
 import type { ParentEnd, SimulatedConnection } from './connection.ts';

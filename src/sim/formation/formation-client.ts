@@ -1,7 +1,7 @@
 /** A user who applies, changes and deletes random topologies. */
 import { chance, integerBetween, pick, type Random } from '../../core/base/prng.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import { topologySpecSchema } from '../../core/model/topology.ts';
+import { topologySpecSchema } from '../../features/micro-clouds/core/topology.ts';
 import type { FormationWorld } from './formation-world.ts';
 
 const TOPOLOGIES = ['milan', 'rome'] as const;

@@ -1,8 +1,9 @@
 /** Why topologies, clusters and nodes are not as they should be. */
-import type { FormationReport } from '../../core/model/formation.ts';
-import { isOpen } from '../../core/orchestrator/formation-records.ts';
-import type { OrchestratorState } from '../../core/orchestrator/state.ts';
-import { instanceView } from '../../core/orchestrator/views.ts';
+
+import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import { instanceView } from '../../core/orchestrator/views/views.ts';
+import type { FormationReport } from '../../features/micro-clouds/core/formation.ts';
+import { isOpen } from '../../features/micro-clouds/core/orchestrator/formation-records.ts';
 import type { CoreProcess } from './core-process.ts';
 import type { FormationWorld } from './formation-world.ts';
 import type { PoolMachine } from './pool-machine.ts';

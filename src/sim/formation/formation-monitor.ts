@@ -1,13 +1,18 @@
 /**
- * Compares every message about a formation with core/protocol/formation.ts. Each formation has a
- * number, and is one session. A member that has joined its cluster does not join again in later
- * sessions of the cluster, so what it has done counts there too.
+ * Compares every message about a formation with features/micro-clouds/core/protocol/formation.ts.
+ * Each formation has a number, and is one session. A member that has joined its cluster does not
+ * join again in later sessions of the cluster, so what it has done counts there too.
  */
-import { partOf } from '../../core/formation/node-part.ts';
-import { type Formation, type FormationReport, memberNamed } from '../../core/model/formation.ts';
-import { formationProtocol } from '../../core/protocol/formation.ts';
-import { ProtocolMonitor } from '../../core/protocol/monitor.ts';
-import type { Message, Protocol } from '../../core/protocol/protocol.ts';
+
+import {
+  type Formation,
+  type FormationReport,
+  memberNamed,
+} from '../../features/micro-clouds/core/formation.ts';
+import { partOf } from '../../features/micro-clouds/core/node-part.ts';
+import { formationProtocol } from '../../features/micro-clouds/core/protocol/formation.ts';
+import { ProtocolMonitor } from '../../features/micro-clouds/core/protocol/monitor.ts';
+import type { Message, Protocol } from '../../features/micro-clouds/core/protocol/protocol.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { SimulatedConnection } from './connection.ts';
 

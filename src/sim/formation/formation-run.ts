@@ -6,8 +6,8 @@
  */
 import { must } from '../../core/base/assert.ts';
 import { Prng } from '../../core/base/prng.ts';
-import type { OperationRecord } from '../../core/orchestrator/formation-records.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
+import type { OperationRecord } from '../../features/micro-clouds/core/orchestrator/formation-records.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { RunSummary } from '../kernel/simulated-world.ts';
 import { FormationClient } from './formation-client.ts';

@@ -1,11 +1,11 @@
 /** A simulated home with its pool, and the clusters that are formed from it. */
 import { must } from '../../core/base/assert.ts';
 import { chance, integerBetween, pick } from '../../core/base/prng.ts';
-import type { Formation } from '../../core/model/formation.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import { serviceSpecSchema } from '../../core/model/service.ts';
-import type { RequestAnswer } from '../../core/orchestrator/changes.ts';
+import { serviceSpecSchema } from '../../core/model/spec/service.ts';
+import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
+import type { Formation } from '../../features/micro-clouds/core/formation.ts';
 import { SimulatedWorld } from '../kernel/simulated-world.ts';
 import type { SimulatedConnection } from './connection.ts';
 import type { CoreProcess } from './core-process.ts';

@@ -119,7 +119,7 @@ export class FormedGroup {
     this.#world.machine(machine).process?.homeLinkChanged(false);
   }
 
-  /** As server/first-start.ts does. */
+  /** As server/orchestrator/first-start.ts does. */
   #admitLocalNode(leader: CoreProcess, name: string, machine: string): void {
     const { children, services } = leader.core.state;
     const ignore = () => undefined;
@@ -138,7 +138,9 @@ export class FormedGroup {
     if (!services.has(OWN_SERVICE)) leader.request(this.#world.service(OWN_SERVICE, 1), ignore);
   }
 
-  /** As server/replica-maintenance.ts does. A node that leaves the cluster deletes its copy. */
+  /**
+   * As server/replica/replica-maintenance.ts does. A node that leaves the cluster deletes its copy.
+   */
   #shareAuthority(leader: CoreProcess): void {
     const { random } = this.#world;
     const folders = this.#world.machines.flatMap(({ folder }) =>

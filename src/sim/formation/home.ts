@@ -1,7 +1,7 @@
 /** The simulated home of all nodes: an orchestrator whose leader changes, with nodes of its own. */
 import { assert } from '../../core/base/assert.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import { assertFormations } from '../../core/orchestrator/formations.ts';
+import { assertFormations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import { CoreProcess, SharedLog } from './core-process.ts';
 import type { FormationWorld } from './formation-world.ts';
 import { AgentDocuments, SimulatedAgent } from './simulated-agent.ts';

@@ -1,17 +1,17 @@
 /**
- * The process of a node with a home. It carries out what core/formation/node-life.ts decides, in
- * the same steps as server/pool-node.ts and server/cluster-folder.ts. It can be killed between any
- * two.
+ * The process of a node with a home. It carries out what features/micro-clouds/core/node-life.ts
+ * decides, in the same steps as features/micro-clouds/node/pool-node.ts and
+ * features/micro-clouds/node/cluster-folder.ts. It can be killed between any two.
  */
 import { integerBetween } from '../../core/base/prng.ts';
+import type { ClientRequest } from '../../core/model/requests.ts';
+import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
 import {
   NodeLife,
   type NodeLifeEffect,
   type NodeLifeInput,
-} from '../../core/formation/node-life.ts';
-import type { ClusterPart, NodePart } from '../../core/formation/node-part.ts';
-import type { ClientRequest } from '../../core/model/requests.ts';
-import type { RequestAnswer } from '../../core/orchestrator/changes.ts';
+} from '../../features/micro-clouds/core/node-life.ts';
+import type { ClusterPart, NodePart } from '../../features/micro-clouds/core/node-part.ts';
 import type { FormationWorld } from './formation-world.ts';
 import { FormedGroup } from './formed-group.ts';
 import type { PoolMachine, SimulatedFolder } from './pool-machine.ts';

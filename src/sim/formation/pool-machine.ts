@@ -1,8 +1,9 @@
 /**
- * A simulated machine of the pool. It has stored where it belongs, as in server/pool-node.ts, and a
- * folder for its present cluster, as in server/cluster-folder.ts.
+ * A simulated machine of the pool. It has stored where it belongs, as in
+ * features/micro-clouds/node/pool-node.ts, and a folder for its present cluster, as in
+ * features/micro-clouds/node/cluster-folder.ts.
  */
-import type { Formation } from '../../core/model/formation.ts';
+import type { Formation } from '../../features/micro-clouds/core/formation.ts';
 import type { FormationWorld } from './formation-world.ts';
 import type { FormedGroup } from './formed-group.ts';
 import { NodeProcess } from './node-process.ts';

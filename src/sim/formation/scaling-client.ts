@@ -1,8 +1,8 @@
 /** A user who gives clusters random scaling policies, while their load changes. */
 import { chance, integerBetween, pick, type Random } from '../../core/base/prng.ts';
-import { scalingPolicyKind } from '../../core/kinds/scaling-policy/kind.ts';
-import { scalingPolicySchema } from '../../core/kinds/scaling-policy/schema.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
+import { scalingPolicyKind } from '../../features/micro-clouds/core/kinds/scaling-policy/kind.ts';
+import { scalingPolicySchema } from '../../features/micro-clouds/core/kinds/scaling-policy/schema.ts';
 import type { FormationWorld } from './formation-world.ts';
 
 const PAUSE_MS = 15_000;

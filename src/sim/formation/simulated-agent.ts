@@ -1,7 +1,7 @@
 /** A node as the child of one orchestrator: it runs the instances that it is assigned. */
 import { integerBetween } from '../../core/base/prng.ts';
 import { summaryOfNode } from '../../core/capacity/summaries.ts';
-import type { DownMessage, InstanceReport } from '../../core/model/messages.ts';
+import type { DownMessage, InstanceReport } from '../../core/model/messages/messages.ts';
 import { type ChildStatus, UplinkSession } from '../../core/uplink/uplink-session.ts';
 import { ChildLink, type ChildLinkInit } from './child-link.ts';
 import type { FormationWorld } from './formation-world.ts';

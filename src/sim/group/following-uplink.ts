@@ -4,7 +4,7 @@
  * children names the leader, as its TLS port does.
  */
 import type { Addresses } from '../../core/base/addresses.ts';
-import type { UpMessage } from '../../core/model/messages.ts';
+import type { UpMessage } from '../../core/model/messages/messages.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Uplink, UplinkListener } from '../../ports/uplink.ts';
 

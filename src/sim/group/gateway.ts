@@ -1,16 +1,16 @@
 /**
- * Decides which replica answers a request, as src/server/request-router.ts does for HTTP: the
- * leader. On demand, a replica without a leader becomes the leader itself.
+ * Decides which replica answers a request, as src/server/orchestrator/request-router.ts does for
+ * HTTP: the leader. On demand, a replica without a leader becomes the leader itself.
  */
 import { Condition } from '../../async/condition.ts';
 import { refused } from '../../core/base/result.ts';
 import type { ErrorCode } from '../../core/model/errors.ts';
-import type { LeadershipMode } from '../../core/model/replicas.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import type { RequestAnswer } from '../../core/orchestrator/changes.ts';
+import type { LeadershipMode } from '../../core/model/views/replicas.ts';
+import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
 import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';
-import type { OrchestratorDriver } from '../../drivers/orchestrator-driver.ts';
-import type { RaftLog } from '../../drivers/raft-log.ts';
+import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import type { RaftLog } from '../../drivers/replica/raft-log.ts';
 import type { Clock } from '../../ports/clock.ts';
 
 /** How long a request waits for a leader. */

@@ -12,11 +12,15 @@
  *      its node was given up.
  *  G5. A request is applied once, however often it is sent, and always has the same answer.
  */
-import type { DesiredMessage } from '../../core/model/messages.ts';
-import { apply } from '../../core/orchestrator/apply.ts';
-import type { RequestAnswer } from '../../core/orchestrator/changes.ts';
-import { type Command, type Decision, decodeCommand } from '../../core/orchestrator/commands.ts';
-import { assertState, OrchestratorState } from '../../core/orchestrator/state.ts';
+import type { DesiredMessage } from '../../core/model/messages/messages.ts';
+import { apply } from '../../core/orchestrator/state/apply.ts';
+import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
+import {
+  type Command,
+  type Decision,
+  decodeCommand,
+} from '../../core/orchestrator/state/commands.ts';
+import { assertState, OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import type { LogEntry } from '../../ports/log.ts';
 import { EVENTS_PER_PLACER_CHECK } from '../deployment/deployment-checkers.ts';

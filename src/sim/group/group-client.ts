@@ -4,7 +4,7 @@
  */
 import { chance, integerBetween, pick, type Random } from '../../core/base/prng.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import { type ServiceSpec, serviceSpecSchema } from '../../core/model/service.ts';
+import { type ServiceSpec, serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { AcknowledgedServices } from '../acknowledged-services.ts';
 import { textOf } from '../service-model.ts';
 import { isRetryable } from './gateway.ts';

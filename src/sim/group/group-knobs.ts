@@ -1,7 +1,7 @@
 /** The knobs of a replicated orchestrator and its nodes. The seed decides them. */
 import { chance, integerBetween, Prng, pick } from '../../core/base/prng.ts';
-import type { LeadershipMode } from '../../core/model/replicas.ts';
-import type { PlacementPolicyName } from '../../core/model/service.ts';
+import type { PlacementPolicyName } from '../../core/model/spec/service.ts';
+import type { LeadershipMode } from '../../core/model/views/replicas.ts';
 import type { NodeWorldKnobs } from '../node-world.ts';
 import { GROUP_FAULTS, type GroupFaultName } from './group-faults.ts';
 

@@ -5,7 +5,7 @@
  */
 import { integerBetween, Prng, pick } from '../../core/base/prng.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import { serviceSpecSchema } from '../../core/model/service.ts';
+import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import type { Uplink } from '../../ports/uplink.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';

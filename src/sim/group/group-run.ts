@@ -5,10 +5,10 @@
  * the leader starts no instance again.
  */
 import { Prng, pick } from '../../core/base/prng.ts';
-import type { LeadershipMode } from '../../core/model/replicas.ts';
-import { unseenLostAfterMs } from '../../core/orchestrator/failure-detection.ts';
+import type { LeadershipMode } from '../../core/model/views/replicas.ts';
+import { unseenLostAfterMs } from '../../core/orchestrator/children/failure-detection.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
-import type { RaftLogComponents } from '../../drivers/raft-log-components.ts';
+import type { RaftLogComponents } from '../../drivers/replica/raft-log-components.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { RunSummary } from '../kernel/simulated-world.ts';
 import { GroupClient } from './group-client.ts';

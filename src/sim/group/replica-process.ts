@@ -1,25 +1,25 @@
 /**
  * The process of a replica, with the node in it. It consists of the real drivers, connected as in
- * src/server/orchestrator.ts, src/server/raft-group.ts and src/server/local-node.ts. The network,
- * the disk and the runtime are simulated.
+ * src/server/orchestrator/orchestrator.ts, src/server/replica/raft-group.ts and
+ * src/server/worker/local-node.ts. The network, the disk and the runtime are simulated.
  */
 import { MemoryRaftStorage } from '../../adapters/memory/raft-storage.ts';
 import { MemoryDownlink } from '../../adapters/memory/uplink.ts';
 import { must } from '../../core/base/assert.ts';
 import { integerBetween, Prng } from '../../core/base/prng.ts';
-import type { Leadership } from '../../core/model/leadership.ts';
-import type { DownMessage } from '../../core/model/messages.ts';
-import type { RequestAnswer } from '../../core/orchestrator/changes.ts';
+import type { Leadership } from '../../core/model/messages/leadership.ts';
+import type { DownMessage } from '../../core/model/messages/messages.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
 import type { Membership } from '../../core/raft/membership.ts';
-import { CombinedDownlink } from '../../drivers/combined-downlink.ts';
-import { parentOfLocalNode } from '../../drivers/local-parent.ts';
-import { MembershipReconciler } from '../../drivers/membership-reconciler.ts';
-import { OrchestratorDriver } from '../../drivers/orchestrator-driver.ts';
-import { decodeReport, encodeReport } from '../../drivers/peer-attachment.ts';
-import { RaftLog } from '../../drivers/raft-log.ts';
+import { CombinedDownlink } from '../../drivers/orchestrator/combined-downlink.ts';
+import { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import { parentOfLocalNode } from '../../drivers/replica/local-parent.ts';
+import { MembershipReconciler } from '../../drivers/replica/membership-reconciler.ts';
+import { decodeReport, encodeReport } from '../../drivers/replica/peer-attachment.ts';
+import { RaftLog } from '../../drivers/replica/raft-log.ts';
+import { SwitchingUplink } from '../../drivers/replica/switching-uplink.ts';
 import { sha256 } from '../../drivers/sha256.ts';
-import { SwitchingUplink } from '../../drivers/switching-uplink.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { silentLogger } from '../../ports/logger.ts';
 import type { Downlink, Uplink } from '../../ports/uplink.ts';

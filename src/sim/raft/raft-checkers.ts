@@ -7,7 +7,7 @@
  *  - A snapshot has the state that the entries up to its index lead to.
  *  - Each term has at most one leader.
  */
-import type { Leadership, ProposalFate } from '../../core/model/leadership.ts';
+import type { Leadership, ProposalFate } from '../../core/model/messages/leadership.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import { type RegisterProposal, Registers } from './registers.ts';
 import type { LogReplicaMachine } from './replica.ts';

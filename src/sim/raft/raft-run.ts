@@ -7,7 +7,7 @@ import { assert } from '../../core/base/assert.ts';
 import { integerBetween, Prng, pick } from '../../core/base/prng.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import { setLimits } from '../../core/raft/testing/small-limits.ts';
-import type { RaftLogComponents } from '../../drivers/raft-log-components.ts';
+import type { RaftLogComponents } from '../../drivers/replica/raft-log-components.ts';
 import { ClientHistory } from '../client-history.ts';
 import type { RunSummary } from '../kernel/simulated-world.ts';
 import { RaftFaults } from './raft-faults.ts';

@@ -9,8 +9,8 @@ import type { Membership, MembershipChange, Replica } from '../../core/raft/memb
 import type { RaftStatus } from '../../core/raft/raft.ts';
 import { replica } from '../../core/raft/testing/cluster.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
-import type { RaftLog } from '../../drivers/raft-log.ts';
-import type { RaftLogComponents } from '../../drivers/raft-log-components.ts';
+import type { RaftLog } from '../../drivers/replica/raft-log.ts';
+import type { RaftLogComponents } from '../../drivers/replica/raft-log-components.ts';
 import type { LogListener } from '../../ports/log.ts';
 import { MachineClock } from '../kernel/machine-clock.ts';
 import { SimulatedWorld } from '../kernel/simulated-world.ts';

@@ -4,8 +4,8 @@
  * becomes leader. Every replica serves reads, once a quorum has confirmed them.
  */
 import { assert } from '../../core/base/assert.ts';
-import type { Leadership, ProposalFate } from '../../core/model/leadership.ts';
-import type { RaftLog } from '../../drivers/raft-log.ts';
+import type { Leadership, ProposalFate } from '../../core/model/messages/leadership.ts';
+import type { RaftLog } from '../../drivers/replica/raft-log.ts';
 import type { LogEntry, LogListener } from '../../ports/log.ts';
 import { decodeCommand, encode, type RegisterProposal, Registers } from './registers.ts';
 import type { LogReplicaMachine } from './replica.ts';

@@ -1,11 +1,14 @@
-/** A simulated machine with one replica of a log. It runs the real driver (drivers/raft-log.ts). */
+/**
+ * A simulated machine with one replica of a log. It runs the real driver
+ * (drivers/replica/raft-log.ts).
+ */
 import type { PeerNetwork } from '../../adapters/memory/peer-link.ts';
 import { MemoryRaftStorage } from '../../adapters/memory/raft-storage.ts';
 import { integerBetween, Prng } from '../../core/base/prng.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { RaftInit } from '../../core/raft/contract.ts';
-import { RaftLog } from '../../drivers/raft-log.ts';
-import type { RaftLogComponents } from '../../drivers/raft-log-components.ts';
+import { RaftLog } from '../../drivers/replica/raft-log.ts';
+import type { RaftLogComponents } from '../../drivers/replica/raft-log-components.ts';
 import type { LogListener } from '../../ports/log.ts';
 import type { PeerLink } from '../../ports/peer-link.ts';
 import { Machine, type MachineComponents } from '../kernel/machine.ts';

@@ -1,6 +1,7 @@
 /**
  * The drivers in the process of a box. They start and stop in the same order as in
- * server/orchestrator.ts: the node after its orchestrator, and before it when the process stops.
+ * server/orchestrator/orchestrator.ts: the node after its orchestrator, and before it when the
+ * process stops.
  */
 import type { MemoryDisk } from '../../adapters/memory/disk.ts';
 import { MemoryLog } from '../../adapters/memory/log.ts';
@@ -8,16 +9,16 @@ import { MemoryStore } from '../../adapters/memory/store.ts';
 import { sleep } from '../../async/sleep.ts';
 import { must } from '../../core/base/assert.ts';
 import { integerBetween, Prng } from '../../core/base/prng.ts';
-import type { Formation } from '../../core/model/formation.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
-import type { AgentDriver } from '../../drivers/agent-driver.ts';
+import type { AgentDriver } from '../../drivers/agent/agent-driver.ts';
+import { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import { sha256 } from '../../drivers/sha256.ts';
+import type { Formation } from '../../features/micro-clouds/core/formation.ts';
 import {
   type ClusterListener,
   observeCluster,
   observeHomeLink,
-} from '../../drivers/cluster-listener.ts';
-import { OrchestratorDriver } from '../../drivers/orchestrator-driver.ts';
-import { sha256 } from '../../drivers/sha256.ts';
+} from '../../features/micro-clouds/node/cluster-listener.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { silentLogger } from '../../ports/logger.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';

@@ -1,9 +1,9 @@
 /** A simulated machine with one `tendril` process, which may be an orchestrator, a node or both. */
 import type { AgentInit } from '../../core/agent/agent.ts';
 import { integerBetween, Prng } from '../../core/base/prng.ts';
-import type { ClusterListener } from '../../drivers/cluster-listener.ts';
-import type { OrchestratorDriver } from '../../drivers/orchestrator-driver.ts';
+import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { sha256 } from '../../drivers/sha256.ts';
+import type { ClusterListener } from '../../features/micro-clouds/node/cluster-listener.ts';
 import { Machine } from '../kernel/machine.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import { type BoxPart, BoxProcess } from './box-process.ts';

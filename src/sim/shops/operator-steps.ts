@@ -1,7 +1,7 @@
 /** What the operator does to the chain of shops. */
 import { chance, pick } from '../../core/base/prng.ts';
-import { taskSpecSchema, workOf } from '../../core/model/task.ts';
-import { encodeCommand } from '../../core/orchestrator/commands.ts';
+import { encodeCommand } from '../../core/orchestrator/state/commands.ts';
+import { taskSpecSchema, workOf } from '../../features/tasks/core/task.ts';
 import type { Box } from './box.ts';
 import type { Round } from './round.ts';
 import type { ReleaseDefect, ServiceName } from './shop-services.ts';
@@ -108,7 +108,7 @@ export async function backUpAndRestore(round: Round, as: 'copy' | 'snapshot'): P
   repair();
 }
 
-/** What server/recover.ts appends to the log of a copied data directory. */
+/** What server/replica/recover.ts appends to the log of a copied data directory. */
 function recoveryEntry(world: ShopWorld): Uint8Array {
   const { clock, name } = world.root;
   const epoch = world.newId('epoch');

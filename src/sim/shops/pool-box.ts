@@ -1,20 +1,21 @@
 /**
  * A box that the root may put into a micro cloud. It carries out the decisions of
- * core/formation/node-life.ts as server/pool-node.ts does, for clouds with one voter.
+ * features/micro-clouds/core/node-life.ts as features/micro-clouds/node/pool-node.ts does, for
+ * clouds with one voter.
  */
 import { MemoryDisk } from '../../adapters/memory/disk.ts';
 import { assert, must, unreachable } from '../../core/base/assert.ts';
+import type { ClientRequest } from '../../core/model/requests.ts';
+import { sha256 } from '../../drivers/sha256.ts';
+import { WakeTimer } from '../../drivers/wake-timer.ts';
+import type { Formation } from '../../features/micro-clouds/core/formation.ts';
 import {
   NodeLife,
   type NodeLifeEffect,
   type NodeLifeInput,
-} from '../../core/formation/node-life.ts';
-import type { ClusterPart, NodePart } from '../../core/formation/node-part.ts';
-import type { Formation } from '../../core/model/formation.ts';
-import type { ClientRequest } from '../../core/model/requests.ts';
-import { formationForCutOffNode } from '../../core/orchestrator/child-formations.ts';
-import { sha256 } from '../../drivers/sha256.ts';
-import { WakeTimer } from '../../drivers/wake-timer.ts';
+} from '../../features/micro-clouds/core/node-life.ts';
+import type { ClusterPart, NodePart } from '../../features/micro-clouds/core/node-part.ts';
+import { formationForCutOffNode } from '../../features/micro-clouds/core/orchestrator/child-formations.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import { Box } from './box.ts';
 import { ROOT, type Site } from './site.ts';

@@ -4,10 +4,10 @@
  *  SH3. Once the links are back, what the root shows matches the programs that really run.
  */
 
-import type { ServiceRecord } from '../../core/orchestrator/records.ts';
-import { serviceView } from '../../core/orchestrator/service-views.ts';
-import type { ViewContext } from '../../core/orchestrator/views.ts';
-import { volumeViews } from '../../core/orchestrator/volume-requests.ts';
+import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
+import type { ViewContext } from '../../core/orchestrator/views/views.ts';
+import { serviceView } from '../../services/reconcile/core/service-views.ts';
+import { volumeViews } from '../../services/volumes/core/volume-requests.ts';
 import { SERVICES } from './shop-services.ts';
 import type { ShopWorld } from './shop-world.ts';
 import { isForShop, sitesOf } from './uptime.ts';

@@ -1,17 +1,19 @@
 /**
  * Finds the program that gets a connection. The core makes each decision. This file only passes the
- * questions between the orchestrators, as server/relay.ts does through its tunnels.
+ * questions between the orchestrators, as services/connections/node/relay.ts does through its
+ * tunnels.
  */
-import { NEW_TARGET, orderTargets } from '../../core/connections/target-order.ts';
-import { ABOVE, type ServiceTarget } from '../../core/model/connections.ts';
+
 import { CodedError } from '../../core/model/errors.ts';
+import { ABOVE, type ServiceTarget } from '../../core/model/messages/connections.ts';
+import { NEW_TARGET, orderTargets } from '../../services/connections/core/target-order.ts';
 import {
   assignedTargets,
   findInstance,
   findUsedService,
   readyCopies,
   targetsFor,
-} from '../../core/orchestrator/used-services.ts';
+} from '../../services/connections/core/used-services.ts';
 import type { ShopProgram } from './shop-host.ts';
 import type { ShopWorld } from './shop-world.ts';
 import type { Site } from './site.ts';

@@ -1,5 +1,5 @@
 /** The programs on a box. Unlike a plain `Host`, it knows volumes and crashes bad releases. */
-import type { Assignment, Endpoint } from '../../core/model/messages.ts';
+import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
 import { Host, type SimulatedRuntime } from '../runtime.ts';
 import type { Box } from './box.ts';

@@ -1,6 +1,6 @@
 /** The services of the chain of shops, and the requests that release a version of them. */
 import type { ClientRequest } from '../../core/model/requests.ts';
-import { serviceSpecSchema } from '../../core/model/service.ts';
+import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import type { ShopKnobs } from './shop-knobs.ts';
 

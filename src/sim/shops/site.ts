@@ -1,7 +1,7 @@
 /** A simulated shop: its boxes, its uplink, and the artifacts that it has downloaded. */
 import { sleep } from '../../async/sleep.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { ArtifactPlacer } from '../../drivers/artifact-loader.ts';
+import type { ArtifactPlacer } from '../../features/artifacts/node/artifact-loader.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { BOTH_DIRECTIONS } from '../uplink-network.ts';
 import type { Box } from './box.ts';

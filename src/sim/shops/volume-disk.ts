@@ -2,12 +2,13 @@
  * The volumes of a simulated box. Each holds the numbers of the sales that were written to it. As
  * in adapters/native/volume-folders.ts, the core decides whether a folder may be used.
  */
-import { checkVolume } from '../../core/agent/volume-check.ts';
+
 import { CodedError } from '../../core/model/errors.ts';
-import type { Assignment } from '../../core/model/messages.ts';
-import { volumeOwner } from '../../core/model/volume.ts';
-import type { VolumeReport } from '../../core/model/volume-ids.ts';
+import type { Assignment } from '../../core/model/messages/messages.ts';
+import type { VolumeReport } from '../../core/model/messages/volume-ids.ts';
+import { volumeOwner } from '../../core/model/spec/volume.ts';
 import type { PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
+import { checkVolume } from '../../services/volumes/core/volume-check.ts';
 
 interface SalesFolder {
   readonly id: string;

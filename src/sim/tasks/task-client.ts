@@ -5,7 +5,7 @@
  */
 import { chance, integerBetween, pick, type Random } from '../../core/base/prng.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import { taskSpecSchema, workOf } from '../../core/model/task.ts';
+import { taskSpecSchema, workOf } from '../../features/tasks/core/task.ts';
 import type { DeploymentWorld } from '../deployment/deployment-world.ts';
 import type { OrchestratorMachine } from '../node-machine.ts';
 

@@ -3,7 +3,7 @@ import { chmod, mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { EventView } from '../../../src/core/model/views.ts';
+import type { EventView } from '../../../src/core/model/views/views.ts';
 import { Network } from '../../rig/network.ts';
 import { ensureBuilt } from '../../rig/tendril-process.ts';
 import { Application, type ShopSettings } from './application.ts';

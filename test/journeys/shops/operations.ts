@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { must } from '../../../src/core/base/assert.ts';
 import { chance, pick, type Random } from '../../../src/core/base/prng.ts';
-import type { ServiceView, VersionView } from '../../../src/core/model/views.ts';
+import type { ServiceView, VersionView } from '../../../src/core/model/views/views.ts';
 import { readBackupGuide } from '../../rig/backup-guide.ts';
 import { buildPackage, changePackage } from '../../rig/packages.ts';
 import type { Journey } from './journey.ts';

@@ -17,7 +17,7 @@ import type {
   InstanceView,
   ServiceView,
   VersionView,
-} from '../../../src/core/model/views.ts';
+} from '../../../src/core/model/views/views.ts';
 import type { Journey } from './journey.ts';
 import { SERVICES, type ShopName, SITES } from './layout.ts';
 import { describeProcess } from './monitor.ts';

@@ -1,5 +1,5 @@
 /** Each action as data: its request to the API, and the command that does the same. */
-import type { ChildKind } from '../../../src/core/model/membership.ts';
+import type { ChildKind } from '../../../src/core/model/messages/membership.ts';
 
 export interface Action {
   /** The words after `tendril`. */

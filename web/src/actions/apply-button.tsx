@@ -1,7 +1,7 @@
 /** Opens the dialog for manifests, whose parser and schemas are a large part of the page. */
 import type { Permission } from '../../../src/core/access/permissions.ts';
 import { namespaceOf } from '../../../src/core/base/namespaces.ts';
-import type { ServiceView } from '../../../src/core/model/views.ts';
+import type { ServiceView } from '../../../src/core/model/views/views.ts';
 import { chosenNamespace, namespaceOfManifests } from '../state/namespace.ts';
 import { may } from '../state/user.ts';
 import { DialogButton } from './action-dialog.tsx';

@@ -3,7 +3,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { ApplyResult } from '../../../src/api/schemas.ts';
 import { comparableManifest } from '../../../src/cli/manifest/comparable-manifest.ts';
 import { DEFAULT_NAMESPACE } from '../../../src/core/base/namespaces.ts';
-import type { ServiceView } from '../../../src/core/model/views.ts';
+import type { ServiceView } from '../../../src/core/model/views/views.ts';
 import { ErrorNotice, Notice } from '../components/states.tsx';
 import type { Closable } from './action-dialog.tsx';
 import { ApplyResults } from './apply-results.tsx';

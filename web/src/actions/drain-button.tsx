@@ -1,6 +1,6 @@
 /** Drains a node or a cluster, or lets it take instances again. */
 import { whyBound } from '../../../src/cli/texts/services.ts';
-import type { ChildView } from '../../../src/core/model/views.ts';
+import type { ChildView } from '../../../src/core/model/views/views.ts';
 import { Notice } from '../components/states.tsx';
 import { instances, services } from '../state/live.ts';
 import { ActionButton } from './action-dialog.tsx';

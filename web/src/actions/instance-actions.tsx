@@ -1,7 +1,7 @@
 /** The buttons of an instance. */
 import { useId, useState } from 'preact/hooks';
 import { namespaceOfId } from '../../../src/core/base/namespaces.ts';
-import type { InstanceView } from '../../../src/core/model/views.ts';
+import type { InstanceView } from '../../../src/core/model/views/views.ts';
 import { useAllNodes } from '../api/use-answer.ts';
 import { children, services } from '../state/live.ts';
 import { may } from '../state/user.ts';

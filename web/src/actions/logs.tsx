@@ -1,6 +1,6 @@
 /** Follows the output of an instance or a task. It scrolls along until the user scrolls up. */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { logsPath } from '../../../src/core/model/log-options.ts';
+import { logsPath } from '../../../src/core/model/views/log-options.ts';
 import { streamText } from '../api/client.ts';
 import { type RequestError, toRequestError } from '../api/error.ts';
 import { ErrorNotice } from '../components/states.tsx';

@@ -4,7 +4,7 @@ import { applyAll } from '../../../src/cli/manifest/apply-all.ts';
 import type { LocalFiles } from '../../../src/cli/manifest/manifest-source.ts';
 import { parseManifests } from '../../../src/cli/manifest/parse-manifests.ts';
 import { formatDetail } from '../../../src/cli/texts/error-details.ts';
-import { limits } from '../../../src/core/base/limits.ts';
+import { limits } from '../../../src/core/base/limits/limits.ts';
 import { formatBytes } from '../../../src/core/base/quantity.ts';
 import { refused } from '../../../src/core/base/result.ts';
 import type { Resource } from '../../../src/core/kinds/kind.ts';

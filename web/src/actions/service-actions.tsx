@@ -1,7 +1,7 @@
 /** The buttons that change a service. */
 import { useState } from 'preact/hooks';
 import { versionState } from '../../../src/cli/texts/services.ts';
-import type { ServiceView, VersionView } from '../../../src/core/model/views.ts';
+import type { ServiceView, VersionView } from '../../../src/core/model/views/views.ts';
 import { ActionButton, ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';
 import { promote, restart, rollBack, scale } from './actions.ts';
 import { ApplyButton } from './apply-button.tsx';

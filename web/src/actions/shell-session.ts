@@ -1,5 +1,5 @@
 /** A shell in an instance, over a WebSocket. docs/how-to/debugging.md describes the frames. */
-import type { DebugControl, TerminalSize } from '../../../src/core/model/debug.ts';
+import type { DebugControl, TerminalSize } from '../../../src/features/debug/core/schema.ts';
 import { openWebSocket, request } from '../api/client.ts';
 import { toRequestError } from '../api/error.ts';
 import type { HealthCondition } from '../state/health.ts';

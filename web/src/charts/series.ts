@@ -1,5 +1,5 @@
 /** The readings of the API as the series of a chart. */
-import type { ReadingsView } from '../../../src/core/model/readings-view.ts';
+import type { ReadingsView } from '../../../src/core/model/views/readings-view.ts';
 
 export type ReadingField = keyof ReadingsView['series'];
 

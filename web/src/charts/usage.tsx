@@ -2,7 +2,7 @@
 import './usage.css';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { readableBytes, readableCpu } from '../../../src/cli/output/amounts.ts';
-import type { ReadingsView } from '../../../src/core/model/readings-view.ts';
+import type { ReadingsView } from '../../../src/core/model/views/readings-view.ts';
 import { useAnswer } from '../api/use-answer.ts';
 import { Section } from '../components/page.tsx';
 import { Empty } from '../components/states.tsx';

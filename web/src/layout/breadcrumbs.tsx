@@ -1,6 +1,6 @@
 /** The path from the orchestrator that serves the page to the view. */
 import { useEffect, useState } from 'preact/hooks';
-import type { StatusView } from '../../../src/core/model/views.ts';
+import type { StatusView } from '../../../src/core/model/views/views.ts';
 import { request } from '../api/client.ts';
 import { formatAddress } from '../state/address.ts';
 import { href, route } from '../state/router.ts';

@@ -1,5 +1,5 @@
 /** Things on a map. Marks that are near each other on the screen are drawn as one. */
-import type { Position } from '../../../src/core/model/service.ts';
+import type { Position } from '../../../src/core/model/spec/service.ts';
 import type { HealthCondition } from '../state/health.ts';
 import type { MapPoint } from './projection.ts';
 

@@ -1,5 +1,5 @@
 /** The Mercator projection, and the part of the world that a map shows. */
-import type { Position } from '../../../src/core/model/service.ts';
+import type { Position } from '../../../src/core/model/spec/service.ts';
 
 /** In the square of the world, from 0 to 1; or on the screen, in pixels. */
 export interface MapPoint {

@@ -2,7 +2,7 @@
 import './map.css';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { Position } from '../../../src/core/model/service.ts';
+import type { Position } from '../../../src/core/model/spec/service.ts';
 import { useSize } from '../components/use-size.ts';
 import { gestures } from './gestures.ts';
 import { MarkLayer } from './mark-layer.tsx';

@@ -1,6 +1,6 @@
 /** The states of all things on one scale, which has a colour and a shape for each step. */
 import type { InstanceState } from '../../../src/core/model/instance-state.ts';
-import type { ChildView, InstanceView, ServiceView } from '../../../src/core/model/views.ts';
+import type { ChildView, InstanceView, ServiceView } from '../../../src/core/model/views/views.ts';
 
 /** From best to worst. busy: it changes as expected. idle: it does nothing, as expected. */
 const HEALTH_LEVELS = ['idle', 'good', 'busy', 'warning', 'bad'] as const;

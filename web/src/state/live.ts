@@ -13,7 +13,7 @@ import type {
   InstanceView,
   ServiceView,
   StatusView,
-} from '../../../src/core/model/views.ts';
+} from '../../../src/core/model/views/views.ts';
 import { streamText } from '../api/client.ts';
 import { type RequestError, toRequestError } from '../api/error.ts';
 import { EventParser } from '../api/server-sent-events.ts';

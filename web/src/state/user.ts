@@ -4,7 +4,7 @@
  */
 import { signal } from '@preact/signals';
 import type { Permission } from '../../../src/core/access/permissions.ts';
-import type { Whoami } from '../../../src/core/model/whoami.ts';
+import type { Whoami } from '../../../src/core/model/views/whoami.ts';
 import { request } from '../api/client.ts';
 import { toRequestError } from '../api/error.ts';
 

@@ -9,11 +9,11 @@ import { existsSync } from 'node:fs';
 import { chmod, chown, open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { limits } from '../../../core/base/limits.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { withoutFiles } from '../exec-chain.ts';
 import { fileFailure } from '../io-errors.ts';
 import type { RunAs } from '../launcher.ts';
+import { withoutFiles } from '../linux/exec-chain.ts';
 import { type DiskFormat, OVERLAY } from './qemu-arguments.ts';
 import { findOnNode, type GuestArchitecture } from './vm-runtime.ts';
 

@@ -1,8 +1,8 @@
 /** What `tendril doctor` says about virtual machines. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { detectProtection } from '../isolation.ts';
-import { probeUser } from '../service-user.ts';
+import { detectProtection } from '../linux/isolation.ts';
+import { probeUser } from '../linux/service-user.ts';
 import { tryKvm } from './kvm.ts';
 import { findOnNode, findQemu, nodeArchitecture } from './vm-runtime.ts';
 

@@ -5,8 +5,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { statSync } from 'node:fs';
-import { wordsToBecome } from '../isolation.ts';
-import type { ServiceUser } from '../service-user.ts';
+import { wordsToBecome } from '../linux/isolation.ts';
+import type { ServiceUser } from '../linux/service-user.ts';
 import { X86_BASE_CPU } from './qemu-arguments.ts';
 import { type GuestArchitecture, nodeArchitecture } from './vm-runtime.ts';
 

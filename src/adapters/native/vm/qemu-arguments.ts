@@ -6,8 +6,8 @@
  *  VM2. The guest sees the same machine on each node and with each version of QEMU, so it can
  *       migrate. Only KVM on arm64 needs the processor of the node.
  */
-import type { PortSpec } from '../../../core/model/service.ts';
-import type { BootFile } from '../../../core/model/vm.ts';
+import type { PortSpec } from '../../../core/model/spec/service.ts';
+import type { BootFile } from '../../../core/model/spec/vm.ts';
 import { EVENTS_FILES } from './vm-exit.ts';
 import type { GuestArchitecture } from './vm-runtime.ts';
 

@@ -9,11 +9,14 @@ import type { Duplex } from 'node:stream';
 import * as z from 'zod/mini';
 import { Condition } from '../../../async/condition.ts';
 import { sleep } from '../../../async/sleep.ts';
-import { limits } from '../../../core/base/limits.ts';
-import type { MachineFacts } from '../../../core/migration/machine-facts.ts';
-import { allowedPauseMs, type TransferProgress } from '../../../core/migration/source.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { MachineFacts } from '../../../services/live-migration/core/machine-facts.ts';
+import {
+  allowedPauseMs,
+  type TransferProgress,
+} from '../../../services/live-migration/core/source.ts';
 import type { InstanceFolders } from '../launcher.ts';
 import { acceptFromQemu, connectToQemu } from './migration-sockets.ts';
 import { DISK_NODE, MIGRATION_QMP_SOCKET } from './qemu-arguments.ts';

@@ -6,7 +6,7 @@ import { closeSync, constants, fstatSync, openSync, statSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { dirname } from 'node:path';
 import * as z from 'zod/mini';
-import { limits } from '../../../core/base/limits.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';

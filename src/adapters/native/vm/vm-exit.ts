@@ -7,7 +7,7 @@
  */
 import { closeSync, fstatSync, openSync, readSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { limits } from '../../../core/base/limits.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
 import type { RuntimeExit } from '../../../ports/runtime.ts';
 import type { InstanceFolders } from '../launcher.ts';
 

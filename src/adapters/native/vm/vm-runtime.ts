@@ -4,8 +4,8 @@
  */
 import type { Runtime } from '../../../ports/runtime.ts';
 import { nodePath } from '../environment.ts';
-import { findExecutable } from '../executable.ts';
 import type { Launcher } from '../launcher.ts';
+import { findExecutable } from '../linux/executable.ts';
 import { type NativeComponents, type NativeInit, NativeRuntime } from '../supervisor.ts';
 import type { QemuLauncher } from './qemu-launcher.ts';
 import { guestExit, trimQemuFiles } from './vm-exit.ts';

@@ -1,5 +1,5 @@
 import { formatDuration } from '../../base/duration.ts';
-import type { ResourceRecord } from '../../orchestrator/records.ts';
+import type { ResourceRecord } from '../../orchestrator/state/records.ts';
 import type { ResourceKind } from '../kind.ts';
 import { cleanupColumns } from './columns.ts';
 import { type CleanupSpec, type CleanupView, cleanupSchema, cleanupViewSchema } from './schema.ts';

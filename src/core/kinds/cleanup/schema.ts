@@ -1,10 +1,10 @@
 /** A CleanupPolicy: how long an orchestrator and its nodes keep what nothing needs any more. */
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../base/duration.ts';
-import { limits } from '../../base/limits.ts';
-import { quantity } from '../../model/fields.ts';
+import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
-import { API_VERSION } from '../../model/service.ts';
+import { quantity } from '../../model/spec/fields.ts';
+import { API_VERSION } from '../../model/spec/service.ts';
 
 /** The only name, so that two policies cannot contradict each other. */
 export const POLICY_NAME = 'default';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { ClientRequest } from '../../model/requests.ts';
-import { apply } from '../../orchestrator/apply.ts';
+import { apply } from '../../orchestrator/state/apply.ts';
 import { TestOrchestrator, web } from '../../orchestrator/testing/site.ts';
 import { configKind } from './kind.ts';
 
@@ -136,7 +136,7 @@ describe('a config', () => {
     const site = running();
     const { state } = site.core;
     const restored = (
-      state.constructor as typeof import('../../orchestrator/state.ts').OrchestratorState
+      state.constructor as typeof import('../../orchestrator/state/state.ts').OrchestratorState
     ).fromJSON(JSON.parse(JSON.stringify(state)), () => '');
     expect(restored.resource('Config', 'settings')).toEqual(state.resource('Config', 'settings'));
     expect(restored.services.get('web')).toEqual(state.services.get('web'));

@@ -1,6 +1,6 @@
-import { progressForNodes } from '../../orchestrator/node-contents.ts';
-import type { ResourceRecord } from '../../orchestrator/records.ts';
-import type { ViewContext } from '../../orchestrator/views.ts';
+import { progressForNodes } from '../../orchestrator/children/node-contents.ts';
+import type { ResourceRecord } from '../../orchestrator/state/records.ts';
+import type { ViewContext } from '../../orchestrator/views/views.ts';
 import { impactOnUsers } from '../impact.ts';
 import type { ResourceKind } from '../kind.ts';
 import { configColumns } from './columns.ts';

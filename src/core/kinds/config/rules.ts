@@ -2,16 +2,17 @@
  * What applying and deleting do to a Config, a Secret or an Artifact, and to the services that use
  * it.
  */
+
+import type { DeclaredTask } from '../../../features/tasks/core/task.ts';
+import { resourcesUsedBy } from '../../../services/reconcile/core/contents.ts';
+import { changeService } from '../../../services/reconcile/core/services.ts';
 import { isEqual } from '../../base/equal.ts';
-import { limits } from '../../base/limits.ts';
+import { limits } from '../../base/limits/limits.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
 import { ok, refused } from '../../base/result.ts';
-import { mayUse, type Shared } from '../../model/sharing.ts';
-import type { DeclaredTask } from '../../model/task.ts';
-import { resourcesUsedBy } from '../../orchestrator/contents.ts';
-import type { ResourceRecord, ServiceRecord } from '../../orchestrator/records.ts';
-import { changeService } from '../../orchestrator/services.ts';
-import type { OrchestratorState } from '../../orchestrator/state.ts';
+import { mayUse, type Shared } from '../../model/spec/sharing.ts';
+import type { ResourceRecord, ServiceRecord } from '../../orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import type { ResourceRules } from '../kind.ts';
 import type { ConfigSpec } from './schema.ts';
 

@@ -1,12 +1,12 @@
 /** A Config: named values and texts that services use as environment variables or files. */
 import * as z from 'zod/mini';
-import { limits } from '../../base/limits.ts';
-import { selectorSchema } from '../../formation/selector-schema.ts';
+import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
+import { contentsProgressSchema, valueNameSchema } from '../../model/messages/node-contents.ts';
 import { metadataSchema } from '../../model/names.ts';
-import { contentsProgressSchema, valueNameSchema } from '../../model/node-contents.ts';
-import { API_VERSION } from '../../model/service.ts';
-import { explainMisspelt } from '../../model/templates.ts';
+import { selectorSchema } from '../../model/selector-schema.ts';
+import { API_VERSION } from '../../model/spec/service.ts';
+import { explainMisspelt } from '../../model/spec/templates.ts';
 
 /** Which nodes get the values as files. */
 export const nodesSchema = z.strictObject({ select: selectorSchema });

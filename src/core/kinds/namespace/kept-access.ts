@@ -1,4 +1,6 @@
 /** Tells an administrator what keeps its access to machines after an allowance has ended (HA3). */
+
+import { type DeclaredTask, workOf } from '../../../features/tasks/core/task.ts';
 import {
   beyondAllowance,
   describeHostAccess,
@@ -9,9 +11,8 @@ import {
 import { must } from '../../base/assert.ts';
 import { isEqual } from '../../base/equal.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
-import { type DeclaredTask, workOf } from '../../model/task.ts';
-import type { Changes } from '../../orchestrator/changes.ts';
-import type { OrchestratorState } from '../../orchestrator/state.ts';
+import type { Changes } from '../../orchestrator/state/changes.ts';
+import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import type { NamespaceSpec } from './schema.ts';
 
 /** Call it before the namespace gets its new spec. */

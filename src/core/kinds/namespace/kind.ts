@@ -1,6 +1,6 @@
 import { DEFAULT_NAMESPACE } from '../../base/namespaces.ts';
-import type { ResourceRecord } from '../../orchestrator/records.ts';
-import type { OrchestratorState } from '../../orchestrator/state.ts';
+import type { ResourceRecord } from '../../orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import { explainExcess, useOf } from '../../quotas/namespace-use.ts';
 import type { ResourceKind } from '../kind.ts';
 import { namespaceColumns } from './columns.ts';

@@ -6,12 +6,12 @@
 
 import type { Scope } from '../../access/principal.ts';
 import { scopeOfObject, scopeOfRun, scopeOfVolume } from '../../access/scopes.ts';
-import { limits } from '../../base/limits.ts';
+import { limits } from '../../base/limits/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf, shortKey, shortName } from '../../base/namespaces.ts';
-import { SITES } from '../../model/sharing.ts';
-import type { ResourceRecord, ServiceRecord } from '../../orchestrator/records.ts';
-import { refuseRequest } from '../../orchestrator/request-handler.ts';
-import type { OrchestratorState } from '../../orchestrator/state.ts';
+import { SITES } from '../../model/spec/sharing.ts';
+import type { ResourceRecord, ServiceRecord } from '../../orchestrator/state/records.ts';
+import { refuseRequest } from '../../orchestrator/state/request-handler.ts';
+import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import { explainExcess } from '../../quotas/namespace-use.ts';
 import type { ResourceRules } from '../kind.ts';
 import { KindRecords } from '../records.ts';

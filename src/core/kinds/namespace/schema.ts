@@ -5,7 +5,7 @@ import { hostAllowanceSchema } from '../../model/host-allowance.ts';
 import { labelsSchema } from '../../model/labels.ts';
 import { namespaceNameSchema } from '../../model/names.ts';
 import { quotaSchema, quotaUseSchema, rateLimitSchema } from '../../model/quota.ts';
-import { API_VERSION } from '../../model/service.ts';
+import { API_VERSION } from '../../model/spec/service.ts';
 
 const namespaceSpecSchema = z.strictObject({
   quota: z.optional(quotaSchema),

@@ -1,5 +1,5 @@
-import { bindingsIn } from '../../orchestrator/access-state.ts';
-import type { ResourceRecord } from '../../orchestrator/records.ts';
+import { bindingsIn } from '../../orchestrator/access/access-state.ts';
+import type { ResourceRecord } from '../../orchestrator/state/records.ts';
 import type { ResourceKind } from '../kind.ts';
 import { roleBindingColumns } from './columns.ts';
 import {

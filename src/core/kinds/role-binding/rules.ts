@@ -1,10 +1,10 @@
 /** Applies and deletes role bindings. */
 import { firstOf } from '../../access/access-index.ts';
 import { DEFAULT_NAMESPACE } from '../../base/namespaces.ts';
-import { bindingsIn, permissionsOfRole } from '../../orchestrator/access-state.ts';
-import { refuseLastAdministrator } from '../../orchestrator/administrators.ts';
-import { refuseRequest } from '../../orchestrator/request-handler.ts';
-import type { OrchestratorState } from '../../orchestrator/state.ts';
+import { bindingsIn, permissionsOfRole } from '../../orchestrator/access/access-state.ts';
+import { refuseLastAdministrator } from '../../orchestrator/access/administrators.ts';
+import { refuseRequest } from '../../orchestrator/state/request-handler.ts';
+import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import { bindingRecords } from '../access-records.ts';
 import type { ResourceRules } from '../kind.ts';
 import type { RoleBindingSpec } from './schema.ts';

@@ -2,9 +2,9 @@
 import * as z from 'zod/mini';
 import { isName } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
-import { limits } from '../../base/limits.ts';
+import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
-import { API_VERSION, nameSchema } from '../../model/service.ts';
+import { API_VERSION, nameSchema } from '../../model/spec/service.ts';
 
 const text = boundedString(limits.bindingNameLength).check(z.minLength(1));
 const groupSchema = text.check(z.regex(/^\P{Cc}*$/u, 'no control characters'));

@@ -1,6 +1,6 @@
 import { BUILT_IN_ROLES } from '../../access/permissions.ts';
-import { permissionsOfRole } from '../../orchestrator/access-state.ts';
-import type { ViewContext } from '../../orchestrator/views.ts';
+import { permissionsOfRole } from '../../orchestrator/access/access-state.ts';
+import type { ViewContext } from '../../orchestrator/views/views.ts';
 import type { ResourceKind } from '../kind.ts';
 import { roleColumns } from './columns.ts';
 import { bindingsOfRole } from './rules.ts';

@@ -1,8 +1,8 @@
 /** Applies and deletes roles. The built-in roles have no record. */
 import { BUILT_IN_ROLES } from '../../access/permissions.ts';
-import { bindingsIn } from '../../orchestrator/access-state.ts';
-import { refuseRequest } from '../../orchestrator/request-handler.ts';
-import type { OrchestratorState } from '../../orchestrator/state.ts';
+import { bindingsIn } from '../../orchestrator/access/access-state.ts';
+import { refuseRequest } from '../../orchestrator/state/request-handler.ts';
+import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import { roleRecords } from '../access-records.ts';
 import type { ResourceRules } from '../kind.ts';
 import type { RoleSpec } from './schema.ts';

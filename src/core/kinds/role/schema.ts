@@ -3,7 +3,7 @@ import * as z from 'zod/mini';
 import { PERMISSIONS } from '../../access/permissions.ts';
 import { maxItems } from '../../base/length-checks.ts';
 import { labelsSchema } from '../../model/labels.ts';
-import { API_VERSION, nameSchema } from '../../model/service.ts';
+import { API_VERSION, nameSchema } from '../../model/spec/service.ts';
 
 export const roleSchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),

@@ -1,7 +1,7 @@
-import { secretNamed } from '../../orchestrator/contents.ts';
-import { progressForNodes } from '../../orchestrator/node-contents.ts';
-import type { ResourceRecord } from '../../orchestrator/records.ts';
-import type { ViewContext } from '../../orchestrator/views.ts';
+import { secretNamed } from '../../../services/reconcile/core/contents.ts';
+import { progressForNodes } from '../../orchestrator/children/node-contents.ts';
+import type { ResourceRecord } from '../../orchestrator/state/records.ts';
+import type { ViewContext } from '../../orchestrator/views/views.ts';
 import { usersOf } from '../config/rules.ts';
 import { impactOnUsers } from '../impact.ts';
 import type { ResourceKind } from '../kind.ts';

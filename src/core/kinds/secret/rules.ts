@@ -1,5 +1,5 @@
 import { isEqual } from '../../base/equal.ts';
-import { limits } from '../../base/limits.ts';
+import { limits } from '../../base/limits/limits.ts';
 import { contentsRules } from '../config/rules.ts';
 import type { SealedSecretSpec } from './schema.ts';
 

@@ -1,10 +1,10 @@
 /** A Secret: texts that only the instances of services can read. */
 import * as z from 'zod/mini';
-import { limits } from '../../base/limits.ts';
+import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
+import { contentsProgressSchema, valueNameSchema } from '../../model/messages/node-contents.ts';
 import { metadataSchema } from '../../model/names.ts';
-import { contentsProgressSchema, valueNameSchema } from '../../model/node-contents.ts';
-import { API_VERSION } from '../../model/service.ts';
+import { API_VERSION } from '../../model/spec/service.ts';
 import { nodesSchema } from '../config/schema.ts';
 
 /** The messages must not quote a value. */

@@ -1,4 +1,4 @@
-import type { SecretCipher } from '../../model/secrets.ts';
+import type { SecretCipher } from '../../model/spec/secrets.ts';
 import type { SealedSecretSpec, SecretSpec } from './schema.ts';
 
 /**

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { withFeatures } from '../../model/features.ts';
 import type { ClientRequest } from '../../model/requests.ts';
-import { contentsOf, type SecretCipher, type SecretValues } from '../../model/secrets.ts';
-import { serviceSchema } from '../../model/service.ts';
-import { changeOf } from '../../model/spec-change.ts';
+import { contentsOf, type SecretCipher, type SecretValues } from '../../model/spec/secrets.ts';
+import { serviceSchema } from '../../model/spec/service.ts';
+import { changeOf } from '../../model/spec/spec-change.ts';
 import { TestOrchestrator, web } from '../../orchestrator/testing/site.ts';
 import { secretKind } from './kind.ts';
 import { secretSpecSchema } from './schema.ts';

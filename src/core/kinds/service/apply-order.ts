@@ -2,8 +2,8 @@
  * The order in which the services of one request are applied: before each of them comes what uses
  * it with `near`. So the first ones wait, and all start together with the last one (U5).
  */
-import { type SpecWithMounts, sharesFolder } from '../../model/host-folders.ts';
-import type { Nearness } from '../../model/nearness.ts';
+import { type SpecWithMounts, sharesFolder } from '../../model/spec/host-folders.ts';
+import type { Nearness } from '../../model/spec/nearness.ts';
 
 interface NamedService {
   readonly metadata: { readonly name: string };

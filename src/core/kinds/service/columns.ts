@@ -1,6 +1,6 @@
-import { runtimesOf } from '../../model/runtime-names.ts';
-import { DEFAULT_MEMORY_BYTES } from '../../model/service.ts';
-import type { ServiceView } from '../../model/views.ts';
+import { runtimesOf } from '../../model/spec/runtime-names.ts';
+import { DEFAULT_MEMORY_BYTES } from '../../model/spec/service.ts';
+import type { ServiceView } from '../../model/views/views.ts';
 import { formatLabels, type KindColumn } from '../kind.ts';
 
 export const serviceColumns: readonly KindColumn<ServiceView>[] = [

@@ -2,12 +2,12 @@
  * Services: what a user wants to run. Their rules are the orchestrator's own (core/orchestrator).
  */
 
+import { withContents } from '../../../services/reconcile/core/contents.ts';
+import { serviceView } from '../../../services/reconcile/core/service-views.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
-import { type ServiceSpec, serviceSchema } from '../../model/service.ts';
-import { type ServiceView, serviceViewSchema } from '../../model/views.ts';
-import { withContents } from '../../orchestrator/contents.ts';
-import { serviceView } from '../../orchestrator/service-views.ts';
-import type { OrchestratorState } from '../../orchestrator/state.ts';
+import { type ServiceSpec, serviceSchema } from '../../model/spec/service.ts';
+import { type ServiceView, serviceViewSchema } from '../../model/views/views.ts';
+import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import { impactOnService } from '../impact.ts';
 import type { ResourceKind } from '../kind.ts';
 import { serviceColumns } from './columns.ts';

@@ -1,8 +1,8 @@
 import { describeBinding } from '../../access/describe-binding.ts';
-import { accessIndexOf } from '../../orchestrator/access-state.ts';
-import type { ResourceRecord } from '../../orchestrator/records.ts';
-import { validTokensOf } from '../../orchestrator/token-requests.ts';
-import type { ViewContext } from '../../orchestrator/views.ts';
+import { accessIndexOf } from '../../orchestrator/access/access-state.ts';
+import { validTokensOf } from '../../orchestrator/access/token-requests.ts';
+import type { ResourceRecord } from '../../orchestrator/state/records.ts';
+import type { ViewContext } from '../../orchestrator/views/views.ts';
 import type { ResourceKind } from '../kind.ts';
 import { userColumns } from './columns.ts';
 import { type UserSpec, type UserView, userSchema, userViewSchema } from './schema.ts';

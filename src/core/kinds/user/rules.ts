@@ -1,6 +1,6 @@
 /** Applies and deletes users. Their services belong to a namespace, so they keep running. */
-import { bindingsIn } from '../../orchestrator/access-state.ts';
-import { refuseLastAdministrator } from '../../orchestrator/administrators.ts';
+import { bindingsIn } from '../../orchestrator/access/access-state.ts';
+import { refuseLastAdministrator } from '../../orchestrator/access/administrators.ts';
 import { bindingRecords, userRecords } from '../access-records.ts';
 import type { ResourceRules } from '../kind.ts';
 import type { UserSpec } from './schema.ts';

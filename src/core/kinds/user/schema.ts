@@ -1,7 +1,7 @@
 /** A User: a person or a program that has tokens, and gets roles from role bindings. */
 import * as z from 'zod/mini';
 import { labelsSchema } from '../../model/labels.ts';
-import { API_VERSION, nameSchema } from '../../model/service.ts';
+import { API_VERSION, nameSchema } from '../../model/spec/service.ts';
 
 const userSpecSchema = z.strictObject({});
 export type UserSpec = z.output<typeof userSpecSchema>;

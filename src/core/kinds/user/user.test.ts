@@ -1,10 +1,10 @@
 /** Users, roles and role bindings at one orchestrator. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { isAllowed, principalOfRole } from '../../access/principal.ts';
-import { limits } from '../../base/limits.ts';
+import { limits } from '../../base/limits/limits.ts';
 import type { ClientRequest } from '../../model/requests.ts';
-import { accessIndexOf } from '../../orchestrator/access-state.ts';
-import { refuseEscalation } from '../../orchestrator/escalation.ts';
+import { accessIndexOf } from '../../orchestrator/access/access-state.ts';
+import { refuseEscalation } from '../../orchestrator/access/escalation.ts';
 import {
   putBinding,
   putRole,

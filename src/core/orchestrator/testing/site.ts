@@ -3,7 +3,7 @@ import { assert, must } from '../../base/assert.ts';
 import { mergeSummaries, summaryOfNode } from '../../capacity/summaries.ts';
 import { withFeatures } from '../../model/features.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
-import { ALONE } from '../../model/leadership.ts';
+import { ALONE } from '../../model/messages/leadership.ts';
 import type {
   DesiredMessage,
   Hello,
@@ -11,17 +11,17 @@ import type {
   Report,
   SentAssignment,
   UpMessage,
-} from '../../model/messages.ts';
+} from '../../model/messages/messages.ts';
+import type { Summary } from '../../model/messages/summary.ts';
 import type { PolicyQuestion } from '../../model/policy-module.ts';
 import type { ClientRequest } from '../../model/requests.ts';
-import { type Position, serviceSpecSchema } from '../../model/service.ts';
-import type { Summary } from '../../model/summary.ts';
-import type { InstanceView } from '../../model/views.ts';
-import type { RequestAnswer } from '../changes.ts';
+import { type Position, serviceSpecSchema } from '../../model/spec/service.ts';
+import type { InstanceView } from '../../model/views/views.ts';
 import type { OrchestratorEffect, OrchestratorInit, OrchestratorInput } from '../contract.ts';
 import { Orchestrator } from '../orchestrator.ts';
-import { assertState } from '../state.ts';
-import { instanceView } from '../views.ts';
+import type { RequestAnswer } from '../state/changes.ts';
+import { assertState } from '../state/state.ts';
+import { instanceView } from '../views/views.ts';
 import { testInit } from './init.ts';
 
 export const INIT = testInit({ name: 'site', epoch: 'e1', entriesPerSnapshot: 50 });

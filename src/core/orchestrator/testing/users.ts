@@ -1,6 +1,6 @@
 /** A self-organising service, and what nodes report about it. */
-import type { InstanceReport } from '../../model/messages.ts';
-import type { InstanceUsage } from '../../model/self-organising.ts';
+import type { InstanceReport } from '../../model/messages/messages.ts';
+import type { InstanceUsage } from '../../model/spec/self-organising.ts';
 import { reportOf, web } from './site.ts';
 
 export const MUNICH = { latitude: 48.137, longitude: 11.575 };

@@ -1,7 +1,7 @@
 /** Candidates and requirements for the tests of placement. */
 import type * as z from 'zod/mini';
 import { mergeSummaries, type NodeCapacity, summaryOfNode } from '../../capacity/summaries.ts';
-import { serviceSpecSchema } from '../../model/service.ts';
+import { serviceSpecSchema } from '../../model/spec/service.ts';
 import type { Candidate, Requirement } from '../requirement.ts';
 
 export const GIB = 2 ** 30;

@@ -3,13 +3,13 @@
  * against it (K1, K2, P1 to P4).
  */
 
-import { Heap } from '../../base/heap.ts';
-import { limits } from '../../base/limits.ts';
+import { Heap } from '../../base/collections/heap.ts';
+import { limits } from '../../base/limits/limits.ts';
 import { ok, type Result, refused } from '../../base/result.ts';
 import { reserve } from '../../capacity/reserve.ts';
-import type { PlacementFacts, RejectionReason } from '../../model/decisions.ts';
-import type { PlacementPolicyName } from '../../model/service.ts';
-import type { Summary } from '../../model/summary.ts';
+import type { Summary } from '../../model/messages/summary.ts';
+import type { PlacementPolicyName } from '../../model/spec/service.ts';
+import type { PlacementFacts, RejectionReason } from '../../model/views/decisions.ts';
 import { rejectionReason } from '../decision-facts.ts';
 import type { PlacementRefusal } from '../explain.ts';
 import { POLICIES, type Policy } from '../policies.ts';

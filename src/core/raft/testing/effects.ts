@@ -3,7 +3,7 @@
  * entries for its state machine.
  */
 import { assert, must } from '../../base/assert.ts';
-import { limits } from '../../base/limits.ts';
+import { limits } from '../../base/limits/limits.ts';
 import type { RaftEffect } from '../contract.ts';
 import type { ReplicaId } from '../membership.ts';
 import type { RaftMessage } from '../messages.ts';

@@ -15,7 +15,7 @@
  */
 import { assert, must } from '../../base/assert.ts';
 import { Prng } from '../../base/prng.ts';
-import type { ReplicaRole } from '../../model/replicas.ts';
+import type { ReplicaRole } from '../../model/views/replicas.ts';
 import type { HardState, RaftEffect, RaftInput } from '../contract.ts';
 import type { Membership, MembershipChange, ReplicaId } from '../membership.ts';
 import type { RaftEntry, RaftMessage, SnapshotMetadata } from '../messages.ts';

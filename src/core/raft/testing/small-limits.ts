@@ -2,7 +2,7 @@
  * Replaces the limits for a run. With the real ones no queue would fill up in a short run, and no
  * snapshot have two pieces.
  */
-import { limits } from '../../base/limits.ts';
+import { limits } from '../../base/limits/limits.ts';
 
 export type SmallLimits = { readonly [name in keyof typeof limits]?: number };
 

@@ -1,7 +1,7 @@
 /** The newest decision records, and the check of their hashes. */
 import { CAUSES, policyOf } from '../../../../src/cli/texts/decisions.ts';
 import { scopeOfInstance } from '../../../../src/core/access/scopes.ts';
-import type { ChainVerdict, DecisionRecord } from '../../../../src/core/model/decisions.ts';
+import type { ChainVerdict, DecisionRecord } from '../../../../src/core/model/views/decisions.ts';
 import { DialogButton } from '../../actions/action-dialog.tsx';
 import { Command } from '../../actions/command.tsx';
 import { useAnswer } from '../../api/use-answer.ts';

@@ -5,7 +5,7 @@ import type {
   CandidateFacts,
   DecisionRecord,
   PlacementFacts,
-} from '../../../../src/core/model/decisions.ts';
+} from '../../../../src/core/model/views/decisions.ts';
 import { Command } from '../../actions/command.tsx';
 import { useAnswer } from '../../api/use-answer.ts';
 import { Age } from '../../components/age.tsx';

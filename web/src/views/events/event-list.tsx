@@ -1,5 +1,5 @@
 /** Events, newest first. */
-import type { EventView } from '../../../../src/core/model/views.ts';
+import type { EventView } from '../../../../src/core/model/views/views.ts';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { Page } from '../../components/page.tsx';

@@ -1,6 +1,6 @@
 /** Instances with their place, version and address. */
 import { formatEndpoint } from '../../../../src/cli/texts/services.ts';
-import type { InstanceView } from '../../../../src/core/model/views.ts';
+import type { InstanceView } from '../../../../src/core/model/views/views.ts';
 import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';
 import { Page } from '../../components/page.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';

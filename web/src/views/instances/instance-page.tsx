@@ -1,7 +1,7 @@
 /** One instance with its output. The page stays of use when the instance has ended. */
 import { formatEndpoint, isOfService } from '../../../../src/cli/texts/services.ts';
 import { namespaceOfId } from '../../../../src/core/base/namespaces.ts';
-import type { InstanceView } from '../../../../src/core/model/views.ts';
+import type { InstanceView } from '../../../../src/core/model/views/views.ts';
 import { Command } from '../../actions/command.tsx';
 import { InstanceActions } from '../../actions/instance-actions.tsx';
 import { Logs } from '../../actions/logs.tsx';

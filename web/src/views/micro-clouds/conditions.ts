@@ -1,6 +1,6 @@
 /** The health of topologies, their clusters, and their operations. */
-import type { TopologyView } from '../../../../src/core/kinds/topology/schema.ts';
-import type { OperationView } from '../../../../src/core/model/operation.ts';
+import type { TopologyView } from '../../../../src/features/micro-clouds/core/kinds/topology/schema.ts';
+import type { OperationView } from '../../../../src/features/micro-clouds/core/operation.ts';
 import type { HealthCondition, HealthLevel } from '../../state/health.ts';
 
 export type TopologyCluster = TopologyView['clusters'][number];

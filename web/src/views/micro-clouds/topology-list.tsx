@@ -1,10 +1,13 @@
 /** The topologies, and the pool of free nodes from which they form clusters. */
 import type { PoolAnswer } from '../../../../src/api/schemas.ts';
-import { otherLabelsOf, readableAmount } from '../../../../src/cli/texts/free-nodes.ts';
 import { scopeOfName } from '../../../../src/core/access/scopes.ts';
 import { parseBytes } from '../../../../src/core/base/quantity.ts';
-import type { TopologyView } from '../../../../src/core/kinds/topology/schema.ts';
-import type { FreeNodeView } from '../../../../src/core/model/views.ts';
+import type { FreeNodeView } from '../../../../src/core/model/views/views.ts';
+import {
+  otherLabelsOf,
+  readableAmount,
+} from '../../../../src/features/micro-clouds/cli/free-node-texts.ts';
+import type { TopologyView } from '../../../../src/features/micro-clouds/core/kinds/topology/schema.ts';
 import { ApplyButton } from '../../actions/apply-button.tsx';
 import { useAnswer } from '../../api/use-answer.ts';
 import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';

@@ -1,7 +1,7 @@
 /** One topology: its clusters with their nodes, and each operation with its steps. */
 import './micro-clouds.css';
 import { formatSeconds } from '../../../../src/cli/output/age.ts';
-import type { OperationView } from '../../../../src/core/model/operation.ts';
+import type { OperationView } from '../../../../src/features/micro-clouds/core/operation.ts';
 import { useAnswer } from '../../api/use-answer.ts';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';

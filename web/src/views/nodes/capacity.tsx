@@ -1,7 +1,7 @@
 /** What nodes have, and how much of it instances have reserved. */
 import { readableBytes, readableCpu } from '../../../../src/cli/output/amounts.ts';
-import type { ResourceVector } from '../../../../src/core/model/summary.ts';
-import type { ChildView } from '../../../../src/core/model/views.ts';
+import type { ResourceVector } from '../../../../src/core/model/messages/summary.ts';
+import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { Meter } from '../../components/meter.tsx';
 
 type Resource = Exclude<keyof ResourceVector, 'devices'>;

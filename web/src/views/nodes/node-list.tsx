@@ -1,6 +1,6 @@
 /** All nodes below this orchestrator. */
-import type { UsedResource } from '../../../../src/core/model/node-use.ts';
-import type { ChildView } from '../../../../src/core/model/views.ts';
+import type { UsedResource } from '../../../../src/core/model/messages/node-use.ts';
+import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { Badge } from '../../components/badge.tsx';
 import { Meter } from '../../components/meter.tsx';
 import { Page } from '../../components/page.tsx';

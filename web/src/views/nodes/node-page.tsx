@@ -1,6 +1,6 @@
 /** One node of this orchestrator: what it has, and what it runs. */
 import { isConnected } from '../../../../src/core/model/child-state.ts';
-import type { ChildView } from '../../../../src/core/model/views.ts';
+import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { DrainButton } from '../../actions/drain-button.tsx';
 import { Usage } from '../../charts/usage.tsx';
 import { Age } from '../../components/age.tsx';

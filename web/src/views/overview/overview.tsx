@@ -3,7 +3,7 @@ import './overview.css';
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { isConnected } from '../../../../src/core/model/child-state.ts';
-import type { ChildView } from '../../../../src/core/model/views.ts';
+import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { Usage } from '../../charts/usage.tsx';
 import { Badge, HealthIcon } from '../../components/badge.tsx';
 import { Meter } from '../../components/meter.tsx';

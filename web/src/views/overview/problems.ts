@@ -5,7 +5,7 @@ import type {
   InstanceView,
   ServiceView,
   StatusView,
-} from '../../../../src/core/model/views.ts';
+} from '../../../../src/core/model/views/views.ts';
 import {
   childCondition,
   type HealthLevel,

@@ -1,5 +1,5 @@
 /** The nodes that have a position, on the map. */
-import type { ChildView } from '../../../../src/core/model/views.ts';
+import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { Badge } from '../../components/badge.tsx';
 import type { MapMark } from '../../map/marks.ts';
 import { WorldMap } from '../../map/world-map.tsx';

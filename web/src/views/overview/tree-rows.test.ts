@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ChildView } from '../../../../src/core/model/views.ts';
+import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { buildTree, countNodes, visibleRows } from './tree-rows.ts';
 
 function child(name: string, kind: ChildView['kind'], state: ChildView['state']): ChildView {

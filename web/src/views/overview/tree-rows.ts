@@ -1,5 +1,5 @@
 /** Clusters and nodes as the rows of a tree. */
-import type { ChildView } from '../../../../src/core/model/views.ts';
+import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { childCondition, type HealthCondition, isProblem, severityOf } from '../../state/health.ts';
 
 export interface TreeRow extends HealthCondition {

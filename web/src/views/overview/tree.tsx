@@ -1,6 +1,6 @@
 /** The clusters and nodes below this orchestrator. The length of a bar shows the capacity. */
 import { useMemo, useState } from 'preact/hooks';
-import type { ChildView } from '../../../../src/core/model/views.ts';
+import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { Badge } from '../../components/badge.tsx';
 import { useRowWindow } from '../../components/row-window.ts';
 import { Icon } from '../../layout/icons.tsx';

@@ -1,6 +1,6 @@
 /** All services of an orchestrator. */
-import { runtimesOf } from '../../../../src/core/model/runtime-names.ts';
-import type { ServiceView } from '../../../../src/core/model/views.ts';
+import { runtimesOf } from '../../../../src/core/model/spec/runtime-names.ts';
+import type { ServiceView } from '../../../../src/core/model/views/views.ts';
 import { ApplyButton } from '../../actions/apply-button.tsx';
 import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';
 import { Page } from '../../components/page.tsx';

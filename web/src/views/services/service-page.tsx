@@ -1,11 +1,15 @@
 /** One service: its problems first, then its instances, users, versions and events. */
 import { namespaceOf } from '../../../../src/core/base/namespaces.ts';
-import { runtimesOf } from '../../../../src/core/model/runtime-names.ts';
+import { runtimesOf } from '../../../../src/core/model/spec/runtime-names.ts';
 import './services.css';
 import { readableBytes, readableCpu } from '../../../../src/cli/output/amounts.ts';
 import { formatEndpoint, isOfService } from '../../../../src/cli/texts/services.ts';
 import { formatLabels } from '../../../../src/core/kinds/kind.ts';
-import type { InstanceView, ServiceView, VersionView } from '../../../../src/core/model/views.ts';
+import type {
+  InstanceView,
+  ServiceView,
+  VersionView,
+} from '../../../../src/core/model/views/views.ts';
 import { ServiceActions } from '../../actions/service-actions.tsx';
 import { useAnswer } from '../../api/use-answer.ts';
 import { Usage } from '../../charts/usage.tsx';

@@ -1,5 +1,5 @@
 /** The instances of a service by site, each as the shape of its health. */
-import type { InstanceView } from '../../../../src/core/model/views.ts';
+import type { InstanceView } from '../../../../src/core/model/views/views.ts';
 import { HealthIcon } from '../../components/badge.tsx';
 import { Empty } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';

@@ -1,5 +1,5 @@
 /** The instances of a service, counted by site and by version. */
-import type { InstanceView } from '../../../../src/core/model/views.ts';
+import type { InstanceView } from '../../../../src/core/model/views/views.ts';
 
 export interface InstanceGroup<Key> {
   readonly key: Key;

@@ -1,6 +1,6 @@
 /** Why instances have no node, grouped so that 10,000 refusals become a few lines. */
 
-import type { InstanceView, RefusalView } from '../../../../src/core/model/views.ts';
+import type { InstanceView, RefusalView } from '../../../../src/core/model/views/views.ts';
 import type { PlacementRefusalKind } from '../../../../src/core/placement/constraints.ts';
 
 const ADVICE: Partial<Record<PlacementRefusalKind, string>> = {

@@ -4,9 +4,9 @@ import type {
   CapacityGrid,
   GridCell,
   ServiceUsersView,
-} from '../../../../src/core/model/self-organising.ts';
-import type { Position } from '../../../../src/core/model/service.ts';
-import type { ChildView, InstanceView } from '../../../../src/core/model/views.ts';
+} from '../../../../src/core/model/spec/self-organising.ts';
+import type { Position } from '../../../../src/core/model/spec/service.ts';
+import type { ChildView, InstanceView } from '../../../../src/core/model/views/views.ts';
 
 export interface CellArea {
   readonly cell: GridCell;

@@ -1,8 +1,8 @@
 /** A self-organising service on the map. The tables beside it have the same facts as text. */
 
-import type { ServiceUsersView } from '../../../../src/core/model/self-organising.ts';
-import type { Position } from '../../../../src/core/model/service.ts';
-import type { InstanceView } from '../../../../src/core/model/views.ts';
+import type { ServiceUsersView } from '../../../../src/core/model/spec/self-organising.ts';
+import type { Position } from '../../../../src/core/model/spec/service.ts';
+import type { InstanceView } from '../../../../src/core/model/views/views.ts';
 import { Empty } from '../../components/states.tsx';
 import type { MapMark } from '../../map/marks.ts';
 import type { MapPoint } from '../../map/projection.ts';

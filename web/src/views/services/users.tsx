@@ -1,6 +1,6 @@
 /** The users of a self-organising service: on the map, and in tables. */
-import type { ServiceUsersView } from '../../../../src/core/model/self-organising.ts';
-import type { InstanceView, ServiceView } from '../../../../src/core/model/views.ts';
+import type { ServiceUsersView } from '../../../../src/core/model/spec/self-organising.ts';
+import type { InstanceView, ServiceView } from '../../../../src/core/model/views/views.ts';
 import { useAnswer } from '../../api/use-answer.ts';
 import { ageColumn, linkColumn } from '../../components/columns.tsx';
 import { Meter } from '../../components/meter.tsx';

@@ -1,6 +1,6 @@
 /** The versions of a service. During a rollout, instances move from one row to the next. */
 import { versionState } from '../../../../src/cli/texts/services.ts';
-import type { InstanceView, VersionView } from '../../../../src/core/model/views.ts';
+import type { InstanceView, VersionView } from '../../../../src/core/model/views/views.ts';
 import { stateColumn } from '../../components/columns.tsx';
 import { Meter } from '../../components/meter.tsx';
 import { Loading } from '../../components/states.tsx';

@@ -1,5 +1,5 @@
 /** Says why instances have no node, and what the user can do. */
-import type { InstanceView } from '../../../../src/core/model/views.ts';
+import type { InstanceView } from '../../../../src/core/model/views/views.ts';
 import { Age } from '../../components/age.tsx';
 import { Notice } from '../../components/states.tsx';
 import { children, chosen } from '../../state/live.ts';

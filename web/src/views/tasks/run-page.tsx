@@ -1,9 +1,9 @@
 /** One run: the result of each part, and the output of the chosen part. */
 import { useState } from 'preact/hooks';
 import { formatSeconds } from '../../../../src/cli/output/age.ts';
-import { resultOf } from '../../../../src/cli/texts/runs.ts';
 import { namespaceOfId } from '../../../../src/core/base/namespaces.ts';
-import type { PartView, RunView } from '../../../../src/core/model/run-view.ts';
+import { resultOf } from '../../../../src/features/tasks/cli/run-texts.ts';
+import type { PartView, RunView } from '../../../../src/features/tasks/core/run-view.ts';
 import { ActionButton } from '../../actions/action-dialog.tsx';
 import { cancelRun } from '../../actions/actions.ts';
 import { Command } from '../../actions/command.tsx';

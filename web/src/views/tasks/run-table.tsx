@@ -1,8 +1,9 @@
 /** The newest runs of all tasks, or of one. */
-import { resultOf } from '../../../../src/cli/texts/runs.ts';
+
 import { scopeOfRun } from '../../../../src/core/access/scopes.ts';
-import type { RunView } from '../../../../src/core/model/run-view.ts';
-import type { TaskState } from '../../../../src/core/model/task.ts';
+import { resultOf } from '../../../../src/features/tasks/cli/run-texts.ts';
+import type { RunView } from '../../../../src/features/tasks/core/run-view.ts';
+import type { TaskState } from '../../../../src/features/tasks/core/task.ts';
 import { useAnswer } from '../../api/use-answer.ts';
 import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';
 import { ErrorNotice, Loading } from '../../components/states.tsx';

@@ -1,8 +1,8 @@
 /** Declared tasks, their queues, and the newest runs. */
 import { scopeOfName } from '../../../../src/core/access/scopes.ts';
-import type { QueueView } from '../../../../src/core/kinds/queue/schema.ts';
-import { startsOf } from '../../../../src/core/kinds/task/columns.ts';
-import type { TaskView } from '../../../../src/core/kinds/task/schema.ts';
+import type { QueueView } from '../../../../src/features/tasks/core/kinds/queue/schema.ts';
+import { startsOf } from '../../../../src/features/tasks/core/kinds/task/columns.ts';
+import type { TaskView } from '../../../../src/features/tasks/core/kinds/task/schema.ts';
 import { ApplyButton } from '../../actions/apply-button.tsx';
 import { Command } from '../../actions/command.tsx';
 import { useAnswer } from '../../api/use-answer.ts';

@@ -1,0 +1,64 @@
+/** For `tendril doctor`: whether a node could use the container engine, and what to do if not. */
+import { existsSync } from 'node:fs';
+import { CodedError } from '../../../core/model/errors.ts';
+import { EngineHttp, parseReply, succeeded } from './engine-http.ts';
+import { versionSchema } from './engine-schemas.ts';
+import { engineSocketPath } from './engine-socket.ts';
+import { chooseVersion } from './engine-version.ts';
+
+const TIMEOUT_MS = 3_000;
+
+type Variables = Readonly<Record<string, string | undefined>>;
+
+export interface EngineDiagnosis {
+  readonly finding: string;
+  /** undefined: the engine works. */
+  readonly advice?: string;
+}
+
+export async function diagnoseEngine(env: Variables): Promise<EngineDiagnosis> {
+  const socket = engineSocketPath(env.DOCKER_HOST);
+  if (!socket.ok)
+    return {
+      finding: socket.error,
+      advice: 'The engine must run on this machine. Unset DOCKER_HOST, or name its socket.',
+    };
+  const path = socket.value;
+  const place = env.DOCKER_HOST ? `${path} (DOCKER_HOST)` : path;
+  const http = new EngineHttp(path);
+  try {
+    const reply = await http.call({ method: 'GET', path: '/version', idleTimeoutMs: TIMEOUT_MS });
+    const { name } = chooseVersion(parseReply(versionSchema, succeeded(reply).text));
+    return { finding: `${name} at ${place}` };
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error;
+    if (error.code === 'unavailable')
+      return explainSilence(place, error.cause, otherSocket(env, path));
+    const advice = 'Use the socket of Docker 19.03 or newer, or of Podman.';
+    return { finding: `${place}: ${error.message}`, advice };
+  } finally {
+    http.close();
+  }
+}
+
+function explainSilence(place: string, cause: unknown, other?: string): EngineDiagnosis {
+  const code = cause instanceof Error && 'code' in cause ? cause.code : null;
+  if (code === 'EACCES')
+    return {
+      finding: `this user cannot access ${place}`,
+      advice: 'Run tendril as root, or add the user to the group docker and log in again.',
+    };
+  const finding =
+    code === 'ENOENT' ? `there is no socket ${place}` : `no container engine answers at ${place}`;
+  if (other !== undefined)
+    return { finding, advice: `There is another socket. Set DOCKER_HOST=unix://${other}` };
+  const advice = 'To run containers, start Docker, or Podman: systemctl enable --now podman.socket';
+  return { finding, advice };
+}
+
+/** Looks where Docker and Podman have their sockets, for this user and for root. */
+function otherSocket({ XDG_RUNTIME_DIR: own }: Variables, tried: string): string | undefined {
+  return [...(own ? [own] : []), '/var/run']
+    .flatMap((folder) => [`${folder}/docker.sock`, `${folder}/podman/podman.sock`])
+    .find((path) => path !== tried && existsSync(path));
+}

@@ -1,0 +1,216 @@
+/**
+ * HTTP/1.1 to the container engine over its unix socket. Short requests share a few persistent
+ * connections. Each stream (events, logs, pulls) has its own, so that it delays no request.
+ *
+ * If there is no answer, calls reject with `unavailable`. An answer of any status is a result.
+ */
+import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
+import { Readable } from 'node:stream';
+import type * as z from 'zod/mini';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { refusalSchema } from './engine-schemas.ts';
+
+export interface EngineCall {
+  readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE';
+  readonly path: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Sent as JSON; a buffer or a stream is sent as a tar archive. */
+  readonly body?: object | Buffer | Readable;
+  /** The call fails if the engine sends nothing for this long. 0: no limit. */
+  readonly idleTimeoutMs?: number;
+  readonly signal?: AbortSignal;
+}
+
+export interface EngineReply {
+  readonly status: number;
+  readonly text: string;
+}
+
+/** Calls in the version of the API that the engine supports. */
+export type EngineCalls = Pick<EngineHttp, 'call' | 'stream'>;
+
+export class EngineHttp {
+  readonly socketPath: string;
+  readonly #agent = new Agent({ keepAlive: true, maxSockets: limits.engineConnections });
+  readonly #streams = new Set<Readable>();
+
+  constructor(socketPath: string) {
+    this.socketPath = socketPath;
+  }
+
+  async call(call: EngineCall): Promise<EngineReply> {
+    const response = await this.#send(call, this.#agent);
+    try {
+      return { status: response.statusCode ?? 0, text: await readBounded(response) };
+    } catch (error) {
+      response.destroy();
+      throw error instanceof CodedError ? error : this.#unanswered(error);
+    }
+  }
+
+  /**
+   * Resolves when the headers have arrived, with any status. The response ends with an error when
+   * the engine goes away. After an upgrade, the caller uses its socket.
+   */
+  async stream(call: EngineCall): Promise<IncomingMessage> {
+    const response = await this.#send({ idleTimeoutMs: 0, ...call }, false);
+    const stream = response.statusCode === 101 ? response.socket : response;
+    this.#streams.add(stream);
+    stream.once('close', () => this.#streams.delete(stream));
+    return response;
+  }
+
+  close(): void {
+    this.#agent.destroy();
+    for (const stream of this.#streams) stream.destroy();
+  }
+
+  async #send(call: EngineCall, agent: Agent | false): Promise<IncomingMessage> {
+    try {
+      return await this.#sendOnce(call, agent);
+    } catch (error) {
+      // The engine closed an idle connection just when it was used again. All calls may be
+      // repeated.
+      if (error instanceof StaleConnection)
+        return await this.#sendOnce(call, agent).catch((again: unknown) =>
+          Promise.reject(this.#unanswered(again)),
+        );
+      throw error instanceof CodedError ? error : this.#unanswered(error);
+    }
+  }
+
+  #sendOnce(call: EngineCall, agent: Agent | false): Promise<IncomingMessage> {
+    return new Promise((resolve, reject) => {
+      const { body, headers } = contentOf(call);
+      const query = call.query === undefined ? '' : `?${new URLSearchParams(call.query)}`;
+      const sent: ClientRequest = request({
+        socketPath: this.socketPath,
+        agent,
+        method: call.method,
+        path: call.path + query,
+        timeout: call.idleTimeoutMs ?? limits.engineReplyTimeoutMs,
+        ...(call.signal === undefined ? {} : { signal: call.signal }),
+        headers: { ...call.headers, ...headers, host: 'engine' },
+      });
+      sent.once('response', resolve);
+      sent.once('upgrade', (response, socket, head) => {
+        socket.on('error', () => socket.destroy()).unshift(head);
+        resolve(response);
+      });
+      sent.once('timeout', () => sent.destroy(new Error('no answer in time')));
+      sent.on('error', (error) =>
+        reject(sent.reusedSocket && isReset(error) ? new StaleConnection(error.message) : error),
+      );
+      if (body instanceof Readable) body.on('error', (error) => sent.destroy(error)).pipe(sent);
+      else sent.end(body);
+    });
+  }
+
+  #unanswered(cause: unknown): CodedError {
+    const why = cause instanceof Error ? cause.message : String(cause);
+    return new CodedError(
+      'unavailable',
+      `the container engine at ${this.socketPath} does not answer (${why})`,
+      [],
+      cause,
+    );
+  }
+}
+
+function contentOf({ body }: EngineCall): {
+  readonly body?: Buffer | Readable;
+  readonly headers?: Readonly<Record<string, string | number>>;
+} {
+  if (body === undefined) return {};
+  if (body instanceof Readable) return { body, headers: { 'content-type': 'application/x-tar' } };
+  const bytes = Buffer.isBuffer(body) ? body : Buffer.from(JSON.stringify(body));
+  const type = bytes === body ? 'application/x-tar' : 'application/json';
+  return { body: bytes, headers: { 'content-type': type, 'content-length': bytes.length } };
+}
+
+class StaleConnection extends Error {}
+
+function isReset(error: Error): boolean {
+  return 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
+}
+
+/** Reads the rest of a stream that the engine has refused. */
+export async function readRefusal(response: IncomingMessage): Promise<EngineReply> {
+  return { status: response.statusCode ?? 0, text: await readBounded(response) };
+}
+
+async function readBounded(response: IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of response) {
+    bytes += chunk.length;
+    if (bytes > limits.responseBodyBytes)
+      throw new CodedError('runtime_failed', 'the container engine answers without end');
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
+}
+
+/** Throws `runtime_failed` if the reply does not have the form of `schema`. */
+export function parseReply<T extends z.ZodMiniType>(schema: T, text: string): z.output<T> {
+  let json: unknown;
+  try {
+    json = JSON.parse(text);
+  } catch {
+    throw new CodedError(
+      'runtime_failed',
+      'the container engine answers with something that is not JSON',
+    );
+  }
+  const parsed = schema.safeParse(json);
+  if (parsed.success) return parsed.data;
+  const issue = parsed.error.issues[0];
+  throw new CodedError(
+    'runtime_failed',
+    `the container engine's answer has a wrong ${issue?.path.join('.')}: ${issue?.message}`,
+  );
+}
+
+/** Throws `runtime_failed` with the engine's message if it has refused. */
+export function succeeded(reply: EngineReply): EngineReply {
+  if (reply.status >= 200 && reply.status < 400) return reply;
+  throw new CodedError('runtime_failed', refusalMessage(reply));
+}
+
+/** The same, but 404 is false. */
+export function found(reply: EngineReply): boolean {
+  return reply.status === 404 ? false : succeeded(reply) === reply;
+}
+
+/** The engine's explanation of a refusal. */
+export function refusalMessage(reply: EngineReply): string {
+  try {
+    return parseReply(refusalSchema, reply.text).message;
+  } catch {
+    return `status ${reply.status}`;
+  }
+}
+
+/** Parses a stream of JSON objects, one in each line. */
+export async function* jsonLines<T extends z.ZodMiniType>(
+  schema: T,
+  stream: AsyncIterable<Buffer>,
+): AsyncGenerator<z.output<T>> {
+  const decoder = new TextDecoder();
+  let rest = '';
+  for await (const chunk of stream) {
+    rest += decoder.decode(chunk, { stream: true });
+    let start = 0;
+    for (let end = rest.indexOf('\n'); end >= 0; end = rest.indexOf('\n', start)) {
+      const line = rest.slice(start, end).trim();
+      start = end + 1;
+      if (line !== '') yield parseReply(schema, line);
+    }
+    rest = rest.slice(start);
+    if (rest.length > limits.responseBodyBytes)
+      throw new CodedError('runtime_failed', 'the container engine sends a line without end');
+  }
+  if (rest.trim() !== '') yield parseReply(schema, rest);
+}

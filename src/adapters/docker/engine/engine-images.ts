@@ -1,0 +1,123 @@
+/** The calls of the Docker Engine API for images. See engine-api.ts. */
+import type { Readable } from 'node:stream';
+import { ok, type Result, refused } from '../../../core/base/result.ts';
+import type { ImageLogin } from '../../../core/model/spec/secrets.ts';
+import { parseImageReference } from '../image-reference.ts';
+import {
+  type EngineCall,
+  type EngineCalls,
+  found,
+  jsonLines,
+  parseReply,
+  readRefusal,
+  refusalMessage,
+  succeeded,
+} from './engine-http.ts';
+import {
+  type InspectedImage,
+  imageListSchema,
+  imageSchema,
+  progressLineSchema,
+} from './engine-schemas.ts';
+
+export interface ImageTransfer {
+  /** Called whenever the engine reports progress. */
+  readonly onProgress: () => void;
+  /** Ends the transfer. The call rejects then. */
+  readonly signal: AbortSignal;
+}
+
+export class EngineImages {
+  readonly #requests: EngineCalls;
+
+  constructor(requests: EngineCalls) {
+    this.#requests = requests;
+  }
+
+  /** null when the engine has no such image. */
+  async inspect(image: string): Promise<InspectedImage | null> {
+    const reply = await this.#requests.call({ method: 'GET', path: `${pathOf(image)}/json` });
+    return reply.status === 404 ? null : parseReply(imageSchema, succeeded(reply).text);
+  }
+
+  /** The id of the image for each name. */
+  async listNames(): Promise<ReadonlyMap<string, string>> {
+    const reply = await this.#requests.call({ method: 'GET', path: '/images/json' });
+    const listed = parseReply(imageListSchema, succeeded(reply).text);
+    const pairs = listed.flatMap(({ Id, RepoTags }) =>
+      (RepoTags ?? []).map((name) => [name, Id] as const),
+    );
+    return new Map(pairs.filter(([name]) => name !== '<none>:<none>'));
+  }
+
+  /** Gives the image one more name. */
+  async tag(image: string, name: string): Promise<void> {
+    const { repository: repo, version: tag } = parseImageReference(name);
+    const path = `${pathOf(image)}/tag`;
+    succeeded(await this.#requests.call({ method: 'POST', path, query: { repo, tag } }));
+  }
+
+  /**
+   * Removes the name, and the image if it has no other one. Returns false if a container uses it.
+   */
+  async remove(image: string): Promise<boolean> {
+    const reply = await this.#requests.call({ method: 'DELETE', path: pathOf(image) });
+    if (reply.status === 409) return false;
+    found(reply);
+    return true;
+  }
+
+  /** Fetches an image from its registry. A refusal has the message of the engine. */
+  async pull(
+    image: string,
+    login: ImageLogin | null,
+    transfer: ImageTransfer,
+  ): Promise<Result<unknown, string>> {
+    const { repository, version } = parseImageReference(image);
+    const query = { fromImage: repository, tag: version };
+    const headers = login === null ? {} : { 'x-registry-auth': registryAuth(login) };
+    return await this.#transfer({ path: '/images/create', query, headers }, transfer);
+  }
+
+  /** Loads the output of `docker save`. Returns the names of its images, or else their ids. */
+  async load(
+    archive: Readable,
+    transfer: ImageTransfer,
+  ): Promise<Result<readonly string[], string>> {
+    const call = { path: '/images/load', query: { quiet: 'false' }, body: archive };
+    const said = await this.#transfer(call, transfer);
+    if (!said.ok) return said;
+    // Docker has a line for each image. Podman has one line, with commas.
+    const lists = said.value.flatMap((text) => /^Loaded image[^:]*: (.+)/.exec(text)?.[1] ?? []);
+    return ok(lists.flatMap((list) => list.split(',')));
+  }
+
+  /** Returns the texts that the engine has written for users. */
+  async #transfer(
+    call: Omit<EngineCall, 'method'>,
+    { onProgress, signal }: ImageTransfer,
+  ): Promise<Result<readonly string[], string>> {
+    const response = await this.#requests.stream({ ...call, method: 'POST', signal });
+    if (response.statusCode !== 200) return refused(refusalMessage(await readRefusal(response)));
+    const texts: string[] = [];
+    for await (const { error, stream } of jsonLines(progressLineSchema, response)) {
+      if (error !== undefined) return refused(error);
+      if (stream !== undefined) texts.push(stream);
+      onProgress();
+    }
+    return ok(texts);
+  }
+}
+
+function pathOf(image: string): string {
+  return `/images/${encodeURI(image)}`;
+}
+
+/**
+ * AuthConfig of the engine's API, in base64url with padding. Without padding, Docker ignores it.
+ */
+function registryAuth({ username, password, registry }: ImageLogin): string {
+  const config = { username, password, serveraddress: registry };
+  const text = Buffer.from(JSON.stringify(config)).toString('base64');
+  return text.replaceAll('+', '-').replaceAll('/', '_');
+}

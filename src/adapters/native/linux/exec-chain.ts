@@ -1,0 +1,152 @@
+/**
+ * The programs that run one after another in the process of an instance. Each replaces the one
+ * before by exec, so none stays.
+ *
+ *   sh        limits the number of processes, enters the control groups, raises oom_score_adj,
+ *             closes tendril's files
+ *   nsenter   enters the mount namespace of the instances
+ *   setpriv   changes to the instance's user
+ *   sh        enters the working directory, sets the environment
+ *
+ * An instance without a user of its own needs neither nsenter nor setpriv.
+ *
+ * The environment of the spec must not reach a program that runs as root: `LD_PRELOAD` would load
+ * code there. Until the last `sh`, its variables have names without a meaning.
+ *
+ * Tendril's files must not reach the instance, which could write to them. Node closes its own at
+ * exec, LevelDB does not.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { Launch } from '../launcher.ts';
+
+export interface Chain {
+  readonly words: readonly [string, ...string[]];
+  readonly environment: Readonly<Record<string, string>>;
+}
+
+/** The commands that change from root to the instance's user. */
+export interface UserSwitch {
+  readonly words: readonly string[];
+  /**
+   * A descriptor of the mount namespace. The child gets it as NAMESPACE_FD, because tendril may end
+   * before the child uses it.
+   */
+  readonly namespace: number;
+  /** Whether the user id belongs to this instance alone. */
+  readonly hasOwnId: boolean;
+}
+
+export const NAMESPACE_FD = 3;
+
+const CLOSE = `eval "exec \${file##*/}>&-"`;
+
+/**
+ * The kernel counts the processes of a user id, so only an instance with an id of its own can have
+ * a limit. dash has `-p` for it, other shells `-u`. Both fail if tendril itself runs under a lower
+ * limit, which then applies.
+ */
+const LIMIT_PROCESSES = `{ ulimit -p ${limits.instanceProcesses} || ulimit -u ${limits.instanceProcesses}; } 2> /dev/null;`;
+
+/** proc(5), oom_score_adj */
+const OOM_SCORE_MAX = 1000;
+
+/**
+ * The last shell stays, and writes the exit code of the program to a file. So the code is known
+ * although tendril has restarted meanwhile. The program can neither write to this file nor end the
+ * shell by the signal with which tendril asks both to end.
+ */
+const RUN_AND_NOTE_EXIT = [
+  'exec 4>"$1" 5>&2; shift; trap : TERM;',
+  // Shells print a line about a program that was killed.
+  `exec 2> /dev/null; (exec "$@" 2>&5 ${NAMESPACE_FD}>&- 4>&- 5>&-);`,
+  'set -- $?; echo $1 >&4; exit $1',
+].join(' ');
+
+/**
+ * Without an entrance the program runs as tendril's user. `exitFile`: where its exit code is
+ * written, as a path in the mount namespace of the instance.
+ */
+export function chainTo(
+  { executable, args, workingDir }: Launch,
+  groups: readonly string[],
+  environment: Readonly<Record<string, string>>,
+  entrance: UserSwitch | null,
+  exitFile?: string,
+): Chain {
+  const hidden = hide(environment);
+  const first = `${entrance?.hasOwnId ? LIMIT_PROCESSES : ''} ${enterGroups(groups.length)} ${closeFiles(NAMESPACE_FD + 1)}`;
+  const last = `cd "$1" || exit 125; shift; unset OLDPWD SHLVL; ${hidden.script} ${exitFile === undefined ? `exec "$@" ${NAMESPACE_FD}>&-` : RUN_AND_NOTE_EXIT}`;
+  return {
+    words: [
+      ...(['/bin/sh', '-c', first, 'sh', String(oomScore()), ...groups] as const),
+      ...(entrance?.words ?? []),
+      ...['/bin/sh', '-c', last, 'sh', workingDir],
+      ...(exitFile === undefined ? [] : [exitFile]),
+      ...[executable, ...args],
+    ],
+    environment: hidden.environment,
+  };
+}
+
+/** Put before a command, these words close all files but standard input, output and error. */
+export function withoutFiles(): readonly string[] {
+  return ['/bin/sh', '-c', closeFiles(3), 'sh'];
+}
+
+/**
+ * Closes all descriptors from `first` on, then executes the shell's arguments. dash cannot close
+ * descriptors above 9, so bash does that if it is installed. If no shell can, the start fails.
+ */
+function closeFiles(first: number): string {
+  const low = Array.from({ length: 10 - first }, (_, index) => `${first + index}>&-`).join(' ');
+  const forHigh = (action: string) =>
+    `for file in /proc/self/fd/*; do case $file in */fd/??*) ${action};; esac; done; exec "$@"`;
+  const able = existsSync('/bin/bash') ? '/bin/bash --norc' : '/bin/sh';
+  return `exec ${low}; ${forHigh(`exec ${able} -c '${forHigh(CLOSE)}' sh "$@"`)}`;
+}
+
+/** Uses no shell variables: the instance's environment may have one of the same name. */
+function enterGroups(count: number): string {
+  const entering = Array.from(
+    { length: count },
+    (_, index) => `echo $$ > "$${index + 2}/cgroup.procs" || exit 125; `,
+  );
+  return `{ echo "$1" > /proc/self/oom_score_adj; } 2> /dev/null; ${entering.join('')}shift ${count + 1};`;
+}
+
+/** Renames the variables. The script gives them their own names back. */
+function hide(environment: Readonly<Record<string, string>>): {
+  environment: Record<string, string>;
+  script: string;
+} {
+  let prefix = 'T';
+  while (Object.keys(environment).some((name) => name.startsWith(prefix))) prefix += 'T';
+  const all = Object.entries(environment);
+  const plain = all.filter(([name]) => isHarmless(name));
+  const covered = all.filter(([name]) => !isHarmless(name));
+  const exports = covered.map(
+    ([name], index) => `export ${name}="$${prefix}${index}"; unset ${prefix}${index};`,
+  );
+  return {
+    environment: Object.fromEntries([
+      ...plain,
+      ...covered.map(([, value], index) => [`${prefix}${index}`, value]),
+    ]),
+    script: exports.join(' '),
+  };
+}
+
+/**
+ * These keep their names: the marks by which tendril finds the process, and variables that scripts
+ * cannot set in some shells.
+ */
+function isHarmless(name: string): boolean {
+  return name.startsWith('TENDRIL_') || ['EUID', 'PPID', 'UID'].includes(name);
+}
+
+let ownOomScore: number | null = null;
+function oomScore(): number {
+  ownOomScore ??= Number(readFileSync('/proc/self/oom_score_adj', 'utf8'));
+  return Math.min(OOM_SCORE_MAX, ownOomScore + limits.instanceOomScore);
+}

@@ -1,0 +1,138 @@
+/** Finds the program of a command, and checks that the instance's user may execute it. */
+import { accessSync, constants, lstatSync, readlinkSync, type Stats, statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { assert } from '../../../core/base/assert.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { nodePath } from '../environment.ts';
+import type { Launch, RunAs } from '../launcher.ts';
+import type { ServiceUser } from './service-user.ts';
+
+/** The user whose permissions apply, and a mapping from the instance's paths to tendril's. */
+export interface FileView {
+  /** null: tendril's user. */
+  readonly user: ServiceUser | null;
+  hostPath(instancePath: string): string;
+}
+
+/** As the kernel: path_resolution(7). */
+const LINKS_MAX = 40;
+/** Characters of a command in an error message. */
+const SHOWN_LENGTH = 80;
+
+/** `command`: the program and its arguments, as an instance of the service would start them. */
+export function findProgram(command: readonly string[], spec: ServiceSpec, runAs: RunAs): Launch {
+  const [program, ...args] = command;
+  assert(program !== undefined, 'a command without words');
+  const folder = spec.runtime === 'process' ? spec.workingDir : undefined;
+  const workingDir = resolve(runAs.folders.work, folder ?? '.');
+  checkWorkingDir(workingDir, runAs);
+  const path = spec.env.PATH ?? nodePath();
+  return { executable: findExecutable(program, path, workingDir, runAs), args, workingDir };
+}
+
+/**
+ * The absolute path of `command`, found as execvp(3) would find it in the instance. Throws a
+ * CodedError when the instance could not execute it.
+ */
+export function findExecutable(
+  command: string,
+  path: string,
+  workingDir: string,
+  view: FileView | null = null,
+): string {
+  const candidates = command.includes('/')
+    ? [resolve(workingDir, command)]
+    : path.split(':').map((folder) => join(resolve(workingDir, folder), command));
+  let refusal = 'not found';
+  for (const candidate of candidates) {
+    const found = lookUp(candidate, view);
+    if (found === null) continue;
+    if (found !== 'out of reach' && found.isFile() && mayExecute(candidate, found, view))
+      return candidate;
+    refusal =
+      found === 'out of reach'
+        ? `may not be reached${byUser(view)}`
+        : found.isFile()
+          ? `not executable${byUser(view)}`
+          : 'not a file';
+  }
+  const where = command.includes('/') ? '' : ' in the PATH of the node';
+  const hint = command.includes(' ') ? '; a shell line is written as ["sh", "-c", "..."]' : '';
+  const name = command.length <= SHOWN_LENGTH ? command : `${command.slice(0, SHOWN_LENGTH)}...`;
+  throw new CodedError('command_not_found', `${name}: ${refusal}${where}${hint}`);
+}
+
+function checkWorkingDir(workingDir: string, view: FileView): void {
+  const found = lookUp(workingDir, view);
+  const what = `the working directory ${workingDir}`;
+  if (found === null || (found !== 'out of reach' && !found.isDirectory()))
+    throw new CodedError('command_not_found', `${what} does not exist`);
+  if (found === 'out of reach' || !mayExecute(workingDir, found, view))
+    throw new CodedError('command_not_found', `${what} may not be entered${byUser(view)}`);
+}
+
+/** Omits generated user ids: they change with every attempt, and the reason must stay the same. */
+function byUser(view: FileView | null): string {
+  if (!view?.user) return '';
+  return view.user.name === null ? " by the instance's own user" : ` by ${view.user.name}`;
+}
+
+/**
+ * null when there is no such file, or the path is too long or a loop of links. execvp(3) skips
+ * these too.
+ */
+function lookUp(path: string, view: FileView | null): Stats | 'out of reach' | null {
+  try {
+    return view?.user ? walk(path, view, view.user) : statSync(path);
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * path_resolution(7) with the permissions of `user`: tendril, as root, could enter every folder.
+ * Throws when there is no file.
+ */
+function walk(path: string, { hostPath }: FileView, user: ServiceUser): Stats | 'out of reach' {
+  let names = namesOf(path);
+  let at = '/';
+  let stats = lstatSync(at);
+  let isReached = true;
+  for (let links = 0; names.length > 0; ) {
+    if (stats.isDirectory() && !isExecutableBy(stats, user)) isReached = false;
+    const [name = '', ...rest] = names;
+    const next = join(at, name);
+    const found = lstatSync(hostPath(next));
+    if (found.isSymbolicLink()) {
+      if (++links > LINKS_MAX) throw new Error('links in a circle');
+      names = [...namesOf(resolve(at, readlinkSync(hostPath(next)))), ...rest];
+      at = '/';
+      stats = lstatSync(at);
+    } else {
+      [names, at, stats] = [rest, next, found];
+    }
+  }
+  return isReached ? stats : 'out of reach';
+}
+
+function namesOf(path: string): readonly string[] {
+  return path.split('/').filter((name) => name !== '');
+}
+
+function mayExecute(path: string, stats: Stats, view: FileView | null): boolean {
+  if (view?.user) return isExecutableBy(stats, view.user);
+  try {
+    accessSync(path, constants.X_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** By the permissions of owner, group and others. Access control lists are ignored. */
+function isExecutableBy({ mode, uid, gid }: Stats, user: ServiceUser): boolean {
+  if (uid === user.uid) return (mode & 0o100) !== 0;
+  if (gid === user.gid || user.groups.includes(gid)) return (mode & 0o010) !== 0;
+  return (mode & 0o001) !== 0;
+}

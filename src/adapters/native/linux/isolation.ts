@@ -1,0 +1,381 @@
+/**
+ * Protects the files of tendril, and of each instance, from other instances: each instance has its
+ * own user id, and a mount namespace in which that user can reach the instance's folder
+ * (docs/adr/0016-service-users.md).
+ *
+ * Only root can enter the data directory. So each runtime creates one mount namespace for its
+ * instances, in which the runtime's directory is also mounted at `MOUNT_POINT`, and the directory
+ * of volumes at `VOLUMES_POINT`. The kernel removes the namespace when neither tendril nor an
+ * instance uses it.
+ */
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, closeSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
+import { chmod, lchown, readdir } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
+import { promisify } from 'node:util';
+import { assert } from '../../../core/base/assert.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { PlainSpec } from '../../../core/model/spec/service.ts';
+import { nodePath } from '../environment.ts';
+import type { InstanceFolders, RunAs } from '../launcher.ts';
+import { NAMESPACE_FD, type UserSwitch, withoutFiles } from './exec-chain.ts';
+import { findExecutable } from './executable.ts';
+import {
+  claimedIds,
+  claimId,
+  idRange,
+  isInstanceId,
+  namedUser,
+  probeUser,
+  releaseId,
+  type ServiceUser,
+  userOfId,
+} from './service-user.ts';
+
+const MOUNT_POINT = '/run/tendril/instances';
+const VOLUMES_POINT = '/run/tendril/volumes';
+const TOOLS = ['mount', 'nsenter', 'setpriv', 'unshare'] as const;
+const TOOL_TIMEOUT_MS = 10_000;
+/** capabilities(7) */
+const CAP_SYS_ADMIN = 21n;
+
+type Tools = Readonly<Record<(typeof TOOLS)[number], string>>;
+
+/** How instances are isolated on this machine; `detail` explains it to the operator. */
+export type Protection =
+  /** Each instance has its own user id. */
+  | { readonly kind: 'isolated'; readonly detail: string }
+  /** Instances run as tendril's user. */
+  | { readonly kind: 'unprotected'; readonly detail: string }
+  /** Instances cannot run until a program is installed. */
+  | { readonly kind: 'unable'; readonly detail: string };
+
+export async function detectProtection(): Promise<Protection> {
+  try {
+    const obstacle = await obstacleToIsolation();
+    if (obstacle !== null)
+      return {
+        kind: 'unprotected',
+        detail: `${obstacle}: services outside containers can read all that tendril can, its keys included`,
+      };
+    const [program = '', ...words] = [...wordsToBecome(probeUser()), '/bin/sh', '-c', ':'];
+    await promisify(execFile)(program, words, { env: { LC_ALL: 'C' }, timeout: TOOL_TIMEOUT_MS });
+    return { kind: 'isolated', detail: 'each instance under a user id of its own' };
+  } catch (error) {
+    if (error instanceof CodedError) return { kind: 'unable', detail: error.message };
+    const output = String((error as { stderr?: unknown }).stderr ?? error)
+      .trim()
+      .split('\n', 1)[0];
+    return {
+      kind: 'unable',
+      detail: `setpriv of util-linux is needed, and this one does not do it: ${output}`,
+    };
+  }
+}
+
+/** Put before a command, these words execute it as `user`. */
+export function wordsToBecome(user: ServiceUser | null): readonly string[] {
+  return user === null
+    ? []
+    : [...withoutFiles(), findTools().setpriv, ...identityFlags(user, false)];
+}
+
+export interface IsolationInit {
+  /** The runtime's own directory, with a folder for each instance. */
+  readonly directory: string;
+  /** The directory of volumes. Without it, no instance has any. */
+  readonly volumes?: string;
+  /** Distinguishes the runtime's instances from those of other runtimes on the machine. */
+  readonly owner: string;
+  /** Whether an instance may ask to run as tendril's user. */
+  readonly isOptional: boolean;
+}
+
+interface Namespace {
+  readonly descriptor: number;
+  readonly tools: Tools;
+}
+
+export class Isolation {
+  readonly #init: IsolationInit;
+  #namespace: Promise<Namespace> | null = null;
+
+  constructor(init: IsolationInit) {
+    this.#init = init;
+  }
+
+  /** Rejects with a CodedError when the node cannot run the instance as `spec` asks. */
+  async runAs(id: string, spec: PlainSpec, folders: InstanceFolders): Promise<RunAs> {
+    assert(spec.runtime !== 'container', 'a container at a native runtime');
+    const { user: name, isolation } = spec;
+    const obstacle = await obstacleToIsolation();
+    if (obstacle === null && isolation === undefined) {
+      await this.#open();
+      const user =
+        name === undefined
+          ? userOfId(claimId(this.#ownerOf(id), ownerOfFile(folders.work)))
+          : namedUser(name);
+      const own = join(MOUNT_POINT, id);
+      return {
+        user,
+        folders: { own, work: join(own, 'work') },
+        hostPath: (path) => this.#hostPath(path),
+        volumePath: (source) => join(VOLUMES_POINT, relative(this.#init.volumes ?? '/', source)),
+      };
+    }
+    if (obstacle === null && !this.#init.isOptional)
+      throw new CodedError(
+        'node_unsuitable',
+        'spec.isolation: this node runs no instance as tendril itself; allow it there with `tendril up --isolation optional`',
+      );
+    if (obstacle !== null && name !== undefined && namedUser(name).uid !== process.getuid?.())
+      throw new CodedError(
+        'node_unsuitable',
+        `spec.user: ${obstacle} on this node, so it cannot start a program as ${name}`,
+      );
+    return { user: null, folders, hostPath: (path) => path, volumePath: (source) => source };
+  }
+
+  /**
+   * The commands that enter the mount namespace and change from root to `user`. `hostsFile`: see
+   * hosts-file.ts.
+   */
+  async entranceOf(
+    user: ServiceUser,
+    bindsLowPort: boolean,
+    hostsFile: string | null,
+  ): Promise<UserSwitch> {
+    const { descriptor, tools } = await this.#open();
+    const words = [
+      tools.nsenter,
+      `--mount=/proc/self/fd/${NAMESPACE_FD}`,
+      ...(hostsFile === null ? [] : wordsToMount(tools, hostsFile, '/etc/hosts')),
+      tools.setpriv,
+      ...identityFlags(user, bindsLowPort),
+    ];
+    return { words, namespace: descriptor, hasOwnId: isInstanceId(user.uid) };
+  }
+
+  /** The generated user id of an instance, which owns its folder; null when it has none. */
+  idOf({ work }: InstanceFolders): number | null {
+    const uid = ownerOfFile(work);
+    return isInstanceId(uid) ? uid : null;
+  }
+
+  /**
+   * Generated user ids of instances other than `living`. Processes that still run under these ids
+   * must be killed.
+   */
+  strayIds(living: ReadonlySet<string>): ReadonlySet<number> {
+    const owners = new Set([...living].map((id) => this.#ownerOf(id)));
+    return new Set(
+      [...claimedIds(this.#ownerOf(''))].flatMap(([owner, uid]) =>
+        owners.has(owner) ? [] : [uid],
+      ),
+    );
+  }
+
+  /** Releases the generated user ids of all instances except `known`. */
+  releaseAllBut(known: ReadonlySet<string>): void {
+    if (!isPrivileged()) return;
+    const owners = new Set([...known].map((id) => this.#ownerOf(id)));
+    for (const [owner, uid] of claimedIds(this.#ownerOf('')))
+      if (!owners.has(owner)) releaseId(owner, uid);
+  }
+
+  release(id: string, uid: number | null): void {
+    if (uid !== null) releaseId(this.#ownerOf(id), uid);
+  }
+
+  async close(): Promise<void> {
+    const namespace = await this.#namespace?.catch(() => null);
+    if (namespace) closeSync(namespace.descriptor);
+    this.#namespace = null;
+  }
+
+  #ownerOf(id: string): string {
+    return `${this.#init.owner}/${id}`;
+  }
+
+  #hostPath(path: string): string {
+    const mount = this.#mounts.find(({ target }) => `${path}/`.startsWith(`${target}/`));
+    return mount ? join(mount.source, path.slice(mount.target.length)) : path;
+  }
+
+  get #mounts(): readonly Mount[] {
+    const { directory, volumes } = this.#init;
+    const instances = { source: directory, target: MOUNT_POINT };
+    return volumes === undefined
+      ? [instances]
+      : [instances, { source: volumes, target: VOLUMES_POINT }];
+  }
+
+  #open(): Promise<Namespace> {
+    this.#namespace ??= this.#openNamespace().catch((error: unknown) => {
+      this.#namespace = null;
+      throw error;
+    });
+    return this.#namespace;
+  }
+
+  async #openNamespace(): Promise<Namespace> {
+    const tools = findTools();
+    for (const { source, target } of this.#mounts) {
+      mkdirSync(source, { recursive: true });
+      mkdirSync(target, { recursive: true });
+      // Instances may pass through the directory, but not list it.
+      chmodSync(source, 0o711);
+    }
+    chmodSync(dirname(MOUNT_POINT), 0o755);
+    return { tools, descriptor: await openNamespace(tools, this.#mounts) };
+  }
+}
+
+/** `source` is also mounted at `target`. */
+interface Mount {
+  readonly source: string;
+  readonly target: string;
+}
+
+/** Put before a command, these words give it a mount namespace with `source` at `target`. */
+function wordsToMount({ unshare, mount }: Tools, source: string, target: string): string[] {
+  const script = '"$1" --bind "$2" "$3" && shift 3 && exec "$@"';
+  const shell = ['/bin/sh', '-c', script, 'sh', mount, source, target];
+  return [unshare, '--mount', '--propagation', 'slave', ...shell];
+}
+
+/** Creates a mount namespace with these mounts, and returns its descriptor. */
+async function openNamespace({ unshare, mount }: Tools, mounts: readonly Mount[]): Promise<number> {
+  const script =
+    'mount=$1; shift; while [ $# -gt 0 ]; do "$mount" -o bind "$1" "$2" || exit; shift 2; done; ' +
+    'echo ready; read -r _';
+  // Mounts and unmounts on the machine also apply in the namespace, but not the other way round.
+  const words = [
+    '--mount',
+    '--propagation',
+    'slave',
+    '/bin/sh',
+    '-c',
+    script,
+    'sh',
+    mount,
+    ...mounts.flatMap(({ source, target }) => [source, target]),
+  ];
+  const opener = spawn(unshare, words, {
+    env: { LC_ALL: 'C' },
+    stdio: 'pipe',
+    timeout: TOOL_TIMEOUT_MS,
+  });
+  const ended = once(opener, 'exit');
+  try {
+    await readiness(opener);
+    return openSync(`/proc/${opener.pid}/ns/mnt`, 'r');
+  } finally {
+    opener.stdin.end();
+    await ended;
+  }
+}
+
+let obstacle: Promise<string | null> | null = null;
+/**
+ * Why instances cannot be isolated on this machine; null when they can. No instance can change the
+ * answer.
+ */
+function obstacleToIsolation(): Promise<string | null> {
+  obstacle ??= findObstacle().catch((error: unknown) => {
+    obstacle = null;
+    throw error;
+  });
+  return obstacle;
+}
+
+async function findObstacle(): Promise<string | null> {
+  if (!isPrivileged()) return 'tendril does not run as root';
+  const effective =
+    /^CapEff:\s*([0-9a-f]+)$/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '0';
+  if (((BigInt(`0x${effective}`) >> CAP_SYS_ADMIN) & 1n) === 0n)
+    return 'tendril runs without the capability CAP_SYS_ADMIN';
+  if (idRange() === null) return 'tendril runs in a container that has no user ids to spare';
+  try {
+    closeSync(await openNamespace(findTools(), [{ source: '/', target: '/' }]));
+    return null;
+  } catch (error) {
+    // In some containers. The last message is that of a chroot.
+    if (
+      /permission denied|not permitted|change root filesystem propagation/i.test(
+        (error as Error).message,
+      )
+    )
+      return 'tendril may not mount anything here';
+    throw error;
+  }
+}
+
+function isPrivileged(): boolean {
+  return process.getuid?.() === 0;
+}
+
+/**
+ * Changes the owner of the folder and its contents; null: to tendril's user. The folder comes last,
+ * so that an interrupted change is repeated.
+ */
+export async function changeOwner(folder: string, user: ServiceUser | null): Promise<void> {
+  const { uid, gid } = user ?? { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
+  if (ownerOfFile(folder) === uid) return;
+  await changeOwnerOfEntries(folder, uid, gid);
+  await chmod(folder, 0o700);
+  await lchown(folder, uid, gid);
+}
+
+async function changeOwnerOfEntries(folder: string, uid: number, gid: number): Promise<void> {
+  for (const entry of await readdir(folder, { withFileTypes: true })) {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) await changeOwnerOfEntries(path, uid, gid);
+    await lchown(path, uid, gid);
+  }
+}
+
+function findTools(): Tools {
+  const found = TOOLS.map((tool) => {
+    try {
+      return [tool, findExecutable(tool, nodePath(), '/')];
+    } catch (error) {
+      throw new CodedError(
+        'runtime_missing',
+        `${tool} is not installed; it is part of util-linux`,
+        [],
+        error,
+      );
+    }
+  });
+  return Object.fromEntries(found) as Tools;
+}
+
+function identityFlags(
+  { uid, gid, groups }: ServiceUser,
+  bindsLowPort: boolean,
+): readonly string[] {
+  return [
+    `--reuid=${uid}`,
+    `--regid=${gid}`,
+    groups.length === 0 ? '--clear-groups' : `--groups=${groups.join(',')}`,
+    // Programs with the setuid bit, such as sudo, do not run as root.
+    '--no-new-privs',
+    ...(bindsLowPort ? ['--inh-caps=+net_bind_service', '--ambient-caps=+net_bind_service'] : []),
+  ];
+}
+
+/** Resolves when the process has printed a line. */
+async function readiness({ stdout, stderr }: ChildProcess): Promise<void> {
+  let output = '';
+  stderr?.setEncoding('utf8').on('data', (text: string) => {
+    output += text;
+  });
+  for await (const _ of stdout ?? []) return;
+  throw new CodedError('runtime_failed', `cannot create a mount namespace: ${output.trim()}`);
+}
+
+function ownerOfFile(path: string): number {
+  return statSync(path, { throwIfNoEntry: false })?.uid ?? -1;
+}

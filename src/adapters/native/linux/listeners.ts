@@ -1,0 +1,102 @@
+/**
+ * Finds the TCP ports on which programs listen. It reads /proc instead of connecting, so programs
+ * do not notice.
+ *
+ * For each read the kernel walks its whole table of connections, which takes 5 ms on a machine with
+ * 24 GB of memory. So reads happen in Node's thread pool, concurrent requests for one network
+ * namespace share a read, and reading takes at most a tenth of the time.
+ */
+import { readlinkSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { sleep } from '../../../async/sleep.ts';
+import type { Clock } from '../../../ports/clock.ts';
+
+/**
+ * `sl  local_address rem_address  st tx_queue:rx_queue tr:tm->when retrnsmt  uid`: state 0A is
+ * LISTEN (proc(5)).
+ */
+const LISTENING =
+  /^ *\d+: [0-9A-F]+:([0-9A-F]{4}) [0-9A-F]+:[0-9A-F]{4} 0A [0-9A-F]+:[0-9A-F]+ [0-9A-F]+:[0-9A-F]+ [0-9A-F]+ +(\d+) /gm;
+const REST_PER_READ = 9;
+
+interface Listener {
+  readonly port: number;
+  readonly uid: number;
+}
+
+interface SharedRead {
+  /** The process whose tables are read. */
+  readonly pid: number;
+  readonly listeners: Promise<readonly Listener[] | null>;
+}
+
+export class Listeners {
+  readonly #clock: Clock;
+  /** The next read of each network namespace, which has not begun yet. */
+  readonly #next = new Map<string, SharedRead>();
+  #restUntilMs = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * The ports in the network namespace of the process, over IPv4 and IPv6, at some time after the
+   * call; null when they cannot be read. With `uid`, only those on which a program of this user id
+   * listens. Ports of root do not count then: an instance with its own user id gets no socket from
+   * root, and other services of the machine listen as root.
+   */
+  async portsOf(pid: number, uid: number | null = null): Promise<ReadonlySet<number> | null> {
+    const namespace = namespaceOf(pid);
+    if (namespace === null) return null;
+    const next = this.#next.get(namespace) ?? this.#startRead(namespace, pid);
+    const listeners = await next.listeners;
+    // The process of another request has ended before its tables were read.
+    if (listeners === null && next.pid !== pid) return this.portsOf(pid, uid);
+    return (
+      listeners &&
+      new Set(listeners.filter((one) => uid === null || one.uid === uid).map(({ port }) => port))
+    );
+  }
+
+  #startRead(namespace: string, pid: number): SharedRead {
+    const listeners = this.#rest().then(() => {
+      this.#next.delete(namespace);
+      return this.#read(pid);
+    });
+    const read = { pid, listeners };
+    this.#next.set(namespace, read);
+    return read;
+  }
+
+  async #rest(): Promise<void> {
+    const restMs = this.#restUntilMs - this.#clock.elapsedMs();
+    if (restMs > 0) await sleep(this.#clock, restMs);
+  }
+
+  async #read(pid: number): Promise<readonly Listener[] | null> {
+    const beganMs = this.#clock.elapsedMs();
+    // Without IPv6 there is no tcp6.
+    const read = await Promise.allSettled(
+      ['tcp', 'tcp6'].map((name) => readFile(`/proc/${pid}/net/${name}`, 'latin1')),
+    );
+    const endedMs = this.#clock.elapsedMs();
+    this.#restUntilMs = Math.max(this.#restUntilMs, endedMs + REST_PER_READ * (endedMs - beganMs));
+    const tables = read.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+    if (tables.length === 0) return null;
+    return tables.flatMap((table) =>
+      [...table.matchAll(LISTENING)].map(([, port = '', uid]) => ({
+        port: Number.parseInt(port, 16),
+        uid: Number(uid),
+      })),
+    );
+  }
+}
+
+function namespaceOf(pid: number): string | null {
+  try {
+    return readlinkSync(`/proc/${pid}/ns/net`);
+  } catch {
+    return null;
+  }
+}

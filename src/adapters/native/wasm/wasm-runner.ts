@@ -1,0 +1,75 @@
+/** A warm process that runs tasks of one module, as tendril sees it. */
+import { once } from 'node:events';
+import { chmodSync, chownSync, closeSync } from 'node:fs';
+import { createServer, type Socket } from 'node:net';
+import { must } from '../../../core/base/assert.ts';
+import { at, openFolder } from '../instance-files.ts';
+import { fileFailure } from '../io-errors.ts';
+import type { RunAs } from '../launcher.ts';
+import type { WasmJob } from './wasm-host.ts';
+
+const SOCKET = 'socket';
+
+export interface WasmRunnerListener {
+  connected(): void;
+  finished(exitCode: number): void;
+}
+
+export class WasmRunner {
+  readonly id: string;
+  readonly #listener: WasmRunnerListener;
+  #runAs: RunAs | null = null;
+  #socket: Socket | null = null;
+  #stopListening: (() => void) | null = null;
+
+  constructor(id: string, listener: WasmRunnerListener) {
+    this.id = id;
+    this.#listener = listener;
+  }
+
+  /** Known from `listen` on. */
+  get runAs(): RunAs {
+    return must(this.#runAs, `user of ${this.id}`);
+  }
+
+  /** Waits for one connection of its user. Returns the path of the socket for the process. */
+  async listen(runAs: RunAs): Promise<string> {
+    this.#runAs = runAs;
+    // The path of a socket has at most 107 bytes, so both sides use short ones.
+    const folder = openFolder(runAs.hostPath(runAs.folders.own));
+    const path = at(folder, SOCKET);
+    const server = createServer((socket) => this.#accept(socket));
+    this.#stopListening = () => {
+      this.#stopListening = null;
+      server.close();
+      closeSync(folder);
+    };
+    try {
+      await once(server.listen(path), 'listening');
+      if (runAs.user) chownSync(path, process.getuid?.() ?? 0, runAs.user.gid);
+      chmodSync(path, runAs.user ? 0o660 : 0o600);
+    } catch (error) {
+      throw fileFailure(error, `the socket of ${this.id}`);
+    }
+    return `../${SOCKET}`;
+  }
+
+  send(job: WasmJob): void {
+    this.#socket?.write(`${JSON.stringify(job)}\n`);
+  }
+
+  /** The process ends after its present job. */
+  close(): void {
+    this.#stopListening?.();
+    this.#socket?.destroy();
+  }
+
+  #accept(socket: Socket): void {
+    this.#stopListening?.();
+    this.#socket = socket;
+    // The supervisor reports the end of the process.
+    socket.on('error', () => undefined);
+    socket.on('data', ([exitCode = 0]: Buffer) => this.#listener.finished(exitCode));
+    this.#listener.connected();
+  }
+}

@@ -1,0 +1,44 @@
+/** The runtime `wasm`: a WebAssembly module among the artifacts, run by wasm-host.ts. */
+import { assert } from '../../../core/base/assert.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { Launch, Launcher, RunAs } from '../launcher.ts';
+import { OwnNode } from '../own-node.ts';
+import { writeScript } from '../script-file.ts';
+import { hostScript } from './wasm-host.ts';
+
+export type WasmSpec = Extract<ServiceSpec, { runtime: 'wasm' }>;
+
+const PAGE_BYTES = 2 ** 16;
+/** All that 32 bits can address. */
+const PAGES_MAX = 2 ** 16;
+
+export function wasmSpecOf(spec: ServiceSpec): WasmSpec {
+  assert(spec.runtime === 'wasm', `${spec.runtime} at the wasm runtime`);
+  return spec;
+}
+
+export function prepareWasm(): Launcher['prepare'] {
+  const node = new OwnNode();
+  return ({ spec }, runAs) => {
+    const wasm = wasmSpecOf(spec);
+    return launchHost(node, wasm, runAs, ['once', ...wasm.args]);
+  };
+}
+
+/** `words`: see wasm-host.ts. */
+export async function launchHost(
+  node: OwnNode,
+  { module, resources }: WasmSpec,
+  runAs: RunAs,
+  words: readonly string[],
+): Promise<Launch> {
+  // This limit also holds on a machine without control groups.
+  const pages = Math.min(PAGES_MAX, Math.ceil((resources.memory || Infinity) / PAGE_BYTES));
+  // Node warns that `node:wasi` is experimental.
+  const flags = ['--no-warnings', '--expose-gc', `--wasm-max-mem-pages=${pages}`];
+  return {
+    executable: await node.pathFor(runAs),
+    args: [...flags, writeScript('host.cjs', hostScript(), runAs), module, ...words],
+    workingDir: runAs.folders.work,
+  };
+}

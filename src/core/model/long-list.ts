@@ -1,7 +1,0 @@
-/** The lists that can have thousands of items. */
-import type { ChildKind } from './membership.ts';
-
-export type LongList =
-  | { readonly of: 'services' }
-  | { readonly of: 'instances'; readonly service?: string | undefined }
-  | { readonly of: 'children'; readonly kind?: ChildKind | undefined };

@@ -1,0 +1,129 @@
+/**
+ * The messages by which a child joins a parent and renews its certificate, over HTTPS:
+ *
+ *   GET  /v1/ca     the certificate authority. It needs no authentication: the child compares the
+ *                   answer with the fingerprint in its token.
+ *   POST /v1/join   a certificate, for a token and a certificate request
+ *   POST /v1/renew  a new certificate for the same key, over mutual TLS
+ *
+ * A replica of the orchestrator uses /v1/replicas/join and /v1/replicas/renew, and gets two
+ * certificates. Both sides ignore unknown fields, because the other side may be newer.
+ */
+
+import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { isServerAddress } from '../../base/urls.ts';
+import { nameSchema } from '../spec/service.ts';
+import { LEADERSHIP_MODES, REPLICA_ROLES } from '../views/replicas.ts';
+import { CHILD_KINDS } from './membership.ts';
+
+const pem = boundedString(limits.pemBytes).check(z.startsWith('-----BEGIN ', 'a PEM document'));
+/** The largest time of a `Date`. */
+const timeMs = z.number().check(z.minimum(0), z.maximum(8.64e15));
+
+/** See formats/endorsements.ts. */
+const endorsementSchema = z.object({
+  parentCaPem: pem,
+  certificatePem: pem,
+  signature: boundedString(limits.pemBytes),
+});
+export type Endorsement = z.output<typeof endorsementSchema>;
+
+export const caResponseSchema = z.object({
+  caPem: pem,
+  nowMs: timeMs,
+  /** From a cluster: one for each level above it. */
+  endorsements: z.optional(z.array(endorsementSchema).check(maxItems(limits.endorsements))),
+});
+
+export const joinRequestSchema = z.object({
+  token: boundedString(256),
+  name: nameSchema,
+  kind: z.enum(CHILD_KINDS),
+  csrPem: pem,
+  /** The time on the child's clock. */
+  nowMs: timeMs,
+});
+export type JoinRequest = z.output<typeof joinRequestSchema>;
+
+export const joinResponseSchema = z.object({
+  certificatePem: pem,
+  caPem: pem,
+  orchestratorName: boundedString(63),
+  /** The address of an external broker, `mqtts://host:port`; without it, the parent's own. */
+  broker: z.optional(boundedString(512)),
+  /** The node is in the pool of its parent, and gets no work. */
+  isFree: z.optional(z.boolean()),
+});
+export type JoinResponse = z.output<typeof joinResponseSchema>;
+
+const replicaUrl = boundedString(512).check(
+  z.refine(isServerAddress, 'an address such as https://host:7443'),
+);
+const serverNames = z.array(boundedString(253)).check(maxItems(limits.certificateNames));
+
+/** From a new replica of the orchestrator. `id` identifies its data directory. */
+export const replicaJoinRequestSchema = z.object({
+  token: boundedString(256),
+  id: z.string().check(z.regex(/^[a-z0-9]{1,32}$/)),
+  name: nameSchema,
+  url: replicaUrl,
+  role: z.enum(REPLICA_ROLES),
+  /** Whether its process also runs instances. */
+  works: z.boolean(),
+  serverNames,
+  csrPem: pem,
+  nowMs: timeMs,
+});
+export type ReplicaJoinRequest = z.output<typeof replicaJoinRequestSchema>;
+
+/** Two certificates for one key: for the replica, and for the node in the same process. */
+export const issuedCertificatesSchema = z.object({ certificatePem: pem, nodeCertificatePem: pem });
+export type IssuedCertificates = z.output<typeof issuedCertificatesSchema>;
+
+export const replicaJoinResponseSchema = z.object({
+  ...issuedCertificatesSchema.shape,
+  caPem: pem,
+  orchestratorName: boundedString(63),
+  broker: z.optional(boundedString(512)),
+  leadership: z.enum(LEADERSHIP_MODES),
+  /** The name of the log in etcd; without it, the replicas keep the log themselves. */
+  log: z.optional(nameSchema),
+  /** All replicas, including the new one. */
+  group: z
+    .array(
+      z.object({
+        id: boundedString(32),
+        name: nameSchema,
+        url: replicaUrl,
+        role: z.enum(REPLICA_ROLES),
+      }),
+    )
+    .check(maxItems(limits.orchestratorReplicas)),
+});
+export type ReplicaJoinResponse = z.output<typeof replicaJoinResponseSchema>;
+
+const base64 = boundedString(64 * 1024).check(z.regex(/^[A-Za-z0-9+/]*={0,2}$/));
+/** Secrets that only the owner of one key can decrypt (adapters/tls/sealing.ts). */
+export const sealedSchema = z.object({
+  /** The sender's temporary public key: SubjectPublicKeyInfo in DER. */
+  from: base64,
+  nonce: base64,
+  tag: base64,
+  content: base64,
+});
+export type SealedSecrets = z.output<typeof sealedSchema>;
+
+export const replicaRenewRequestSchema = z.object({ csrPem: pem, serverNames });
+export const replicaMoveRequestSchema = z.object({
+  url: replicaUrl,
+  /** The version of its program with its features. Earlier releases do not send it. */
+  software: z.optional(boundedString(limits.softwareLength)),
+  /** See `ReplicaAnnouncement`. */
+  holdsAuthority: z.optional(z.boolean()),
+});
+
+export const renewRequestSchema = z.object({ csrPem: pem });
+export const renewResponseSchema = z.object({ certificatePem: pem });
+export type RenewResponse = z.output<typeof renewResponseSchema>;

@@ -1,0 +1,51 @@
+/** The live migration of a virtual machine, as orchestrators and nodes speak of it (ADR 0038). */
+import * as z from 'zod/mini';
+import { boundedString } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+
+/** The header that marks a stream from the source to the target. */
+export const MIGRATION = 'tendril-migration';
+
+/** The problem of a migration that a user has cancelled. */
+export const CANCELLED = 'the move was cancelled';
+
+/** The id of a migration is that of the successor, at the orchestrator that has decided it. */
+const id = boundedString(127);
+const amount = z.optional(z.int().check(z.minimum(0)));
+
+/** The part of an instance in a migration. */
+export const migrationOrderSchema = z.strictObject({
+  id,
+  role: z.enum(['source', 'target']),
+  /** The source gives up, unless it has handed the machine over already. */
+  isCancelled: z.optional(z.literal(true)),
+});
+export type MigrationOrder = z.output<typeof migrationOrderSchema>;
+
+export const migrationReportSchema = z.strictObject({
+  id,
+  phase: z.enum([
+    'waiting', // nothing is copied yet
+    'disk', // source
+    'memory', // source
+    'paused', // source: it sends the rest
+    'left', // source: its QEMU has ended
+    'receiving', // target
+    'received', // target: it has the whole machine, which is paused
+    'resumed', // target
+    'failed', // the target will not continue the guest
+  ]),
+  /** Of the disk or the memory. The guest may change what was sent, so the rest can grow. */
+  remainingBytes: amount,
+  totalBytes: amount,
+  /** How long the guest ran on neither node. */
+  pauseMs: amount,
+  problem: z.optional(boundedString(limits.reasonLength).check(z.regex(/^\P{Cc}*$/u))),
+});
+export type MigrationReport = z.output<typeof migrationReportSchema>;
+export type MigrationPhase = MigrationReport['phase'];
+
+/** Whether the guest of a source does not run, although its instance counts as ready. */
+export function isSwitchingOver(report: MigrationReport | undefined): boolean {
+  return report?.phase === 'paused' || report?.phase === 'left';
+}

@@ -1,0 +1,58 @@
+/**
+ * Configs and secrets that nodes get as files (docs/how-to/configs.md). The parent sends them to
+ * its children, and each child reports which nodes have them.
+ */
+import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+
+/** The name of a value, which is also that of its file. */
+export const valueNameSchema = boundedString(253).check(
+  z.regex(/^\.*[A-Za-z0-9_-][A-Za-z0-9._-]*$/, 'a name has letters, digits and ". _ -"'),
+);
+
+const id = z.string().check(z.regex(/^(?:Config|Secret)\/[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/));
+const digest = boundedString(128).check(z.minLength(1));
+
+export const nodeContentsSchema = z.strictObject({
+  /** Such as `Config/motd`. */
+  id,
+  /** Labels of the nodes that get it. */
+  select: boundedString(limits.selectorLength),
+  /** The same as long as the values and `select` are. */
+  digest,
+  /** The values of a config. */
+  data: z._default(z.record(valueNameSchema, z.string()), {}),
+  /** The values of a secret, sealed to the key of the receiver (`UsedSecrets.texts`). */
+  sealed: z.optional(z.array(z.string())),
+});
+export type NodeContents = z.output<typeof nodeContentsSchema>;
+
+/** From a parent to its child, in `desired`. */
+export const contentsOrdersSchema = z.strictObject({
+  set: z.array(nodeContentsSchema),
+  unset: z.array(id),
+});
+export type ContentsOrders = z.output<typeof contentsOrdersSchema>;
+
+const lackingNodeSchema = z.strictObject({
+  /** The path to the node: empty for the node itself, `n2` for a node of a cluster. */
+  node: boundedString(limits.nodePathLength),
+  /** Why it lacks them, for a person to read; may be empty. */
+  reason: boundedString(limits.reasonLength),
+});
+
+/** How far these contents have come. */
+export const contentsProgressSchema = z.strictObject({
+  /** Nodes that have the present ones. */
+  ready: z.int().check(z.minimum(0)),
+  /** Nodes that match and do not have them. */
+  lacking: z.int().check(z.minimum(0)),
+  /** The first of these nodes. */
+  examples: z.array(lackingNodeSchema).check(maxItems(limits.lackingNodes)),
+});
+export type ContentsProgress = z.output<typeof contentsProgressSchema>;
+
+/** From a child, in `hello` and `report`. */
+export const contentsReportSchema = z.extend(contentsProgressSchema, { id, digest });
+export type ContentsReport = z.output<typeof contentsReportSchema>;

@@ -1,0 +1,53 @@
+/**
+ * The report of a replica on the children that are connected to it, under leadership on demand. It
+ * sends the report with its vote, and after changes while another replica leads (Messina, section
+ * 4.1, step 2: "the state of the nodes in the network is asked").
+ */
+import * as z from 'zod/mini';
+import { formationReportSchema } from '../../../features/micro-clouds/core/formation.ts';
+import { gossipAddressSchema } from '../../../features/micro-clouds/core/gossip.ts';
+import { taskReportSchema } from '../../../features/tasks/core/task-messages.ts';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { tolerant } from '../compatibility.ts';
+import { nameSchema } from '../spec/service.ts';
+import { instanceReportSchema } from './messages.ts';
+import { contentsReportSchema } from './node-contents.ts';
+import { nodeUseSchema } from './node-use.ts';
+import { childReadingsSchema } from './readings.ts';
+import { summarySchema } from './summary.ts';
+import { volumeReportsSchema } from './volume-ids.ts';
+
+const childReportSchema = z.strictObject({
+  name: nameSchema,
+  session: boundedString(64).check(z.minLength(1)),
+  software: boundedString(limits.softwareLength),
+  /** The version of the desired state that the child has applied. */
+  version: z.int().check(z.minimum(0)),
+  summary: summarySchema,
+  instances: z.array(instanceReportSchema).check(maxItems(limits.instances)),
+  /** For each ready instance, how long it has been ready, as the replica observed it. */
+  runningForMs: z.record(z.string(), z.number().check(z.minimum(0))),
+  heardAgoMs: z.number().check(z.minimum(0)),
+  /** See `Hello`. Earlier releases do not report it, nor what follows. */
+  formation: z.optional(formationReportSchema),
+  gossipAddress: z.optional(gossipAddressSchema),
+  contents: z.optional(z.array(contentsReportSchema)),
+  volumes: z.optional(volumeReportsSchema),
+  /** Of a node: its last reading. */
+  use: z.optional(nodeUseSchema),
+  readings: z.optional(childReadingsSchema),
+  /** The alerts that should fire for it because of its readings, with the amounts in percent. */
+  alerts: z.optional(z.record(nameSchema, z.nullable(z.number()))),
+});
+
+export const peerReportSchema = tolerant(
+  z.strictObject({
+    /** The mean measured load of the nodes below this replica's children, 0 to 1. */
+    load: z.number().check(z.minimum(0)),
+    children: z.array(childReportSchema).check(maxItems(limits.children)),
+    /** Results of tasks that the leader has to record. */
+    tasks: z.optional(z.array(z.strictObject({ child: nameSchema, report: taskReportSchema }))),
+  }),
+);
+export type PeerReport = z.output<typeof peerReportSchema>;

@@ -1,0 +1,59 @@
+/**
+ * The identity of volumes (ADR 0057). A node gives each volume a random id and reports it. Its
+ * orchestrator records the id, and sends it back with each assignment that uses the volume.
+ */
+import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { VOLUME_PATTERN } from '../spec/volume.ts';
+
+export const VOLUME_ID_PATTERN = /^[0-9a-f]{16}$/;
+const id = boundedString(16).check(z.regex(VOLUME_ID_PATTERN));
+
+const volumeReportSchema = z.strictObject({
+  /** `db/data`, as the receiver calls it. */
+  name: boundedString(200).check(z.regex(VOLUME_PATTERN)),
+  id,
+  /**
+   * `present` and `missing`: the child remembers that an instance has used the volume. `found`: the
+   * data is on a disk, but the child has no record of its use.
+   */
+  state: z.enum(['present', 'missing', 'found']),
+  /** For `host-folders`: the paths that its instances could write to, newest first. */
+  folders: z.optional(
+    z.array(boundedString(limits.reportedFoldersLength)).check(maxItems(limits.mounts)),
+  ),
+});
+export type VolumeReport = z.output<typeof volumeReportSchema>;
+export const volumeReportsSchema = z
+  .array(volumeReportSchema)
+  .check(maxItems(limits.reportedVolumes));
+
+/** Omits the `folders` that exceed the limit. Their volume still binds its service to the child. */
+export function limitFolders(reports: readonly VolumeReport[]): VolumeReport[] {
+  let length = 0;
+  return reports.map((report) => {
+    if (!report.folders) return report;
+    length += JSON.stringify(report.folders).length;
+    const { id, name, state } = report;
+    return length <= limits.reportedFoldersLength ? report : { name, id, state };
+  });
+}
+
+const knownVolumeSchema = z.strictObject({
+  /** As in `spec.volumes`. */
+  name: boundedString(63),
+  id,
+  /** An operator has accepted the loss of this volume. */
+  isLost: z.optional(z.literal(true)),
+});
+/** A volume that the parent has recorded for the child. */
+export type KnownVolume = z.output<typeof knownVolumeSchema>;
+export const knownVolumesSchema = z
+  .array(knownVolumeSchema)
+  .check(maxItems(limits.assignedVolumeIds));
+
+/** What a user can do about a missing volume. `service`: its name where it was declared. */
+export function describeWayOut(service: string, name: string): string {
+  return `put the data back, or give it up: tendril volume accept-loss ${service}/${name}`;
+}

@@ -1,0 +1,157 @@
+/**
+ * Selects nodes and resources by their labels, as kubectl does: `app=web,site in (a,b),!old`.
+ * Labels match if they meet all conditions.
+ *
+ * In addition, amounts compare as amounts: `memory>=2GB`. `KEY:VALUE` is how edgeIO and c12s write
+ * it: an amount is a minimum there, and a text has to be equal.
+ */
+import { must } from '../base/assert.ts';
+import { parseBytes, roundBytes } from '../base/quantity.ts';
+import { ok, type Result, refused } from '../base/result.ts';
+import type { Labels } from './labels.ts';
+
+interface LabelValue {
+  readonly text: string;
+  /** Null if it is no amount. */
+  readonly amount: number | null;
+  readonly hasUnit: boolean;
+}
+
+export type ParsedLabels = ReadonlyMap<string, LabelValue>;
+
+interface Condition {
+  /** As the user has written it. */
+  readonly text: string;
+  readonly key: string;
+  readonly isMetBy: (value: LabelValue) => boolean;
+  /** Whether labels without this key meet it. */
+  readonly isMetWithout: boolean;
+}
+
+export type Selector = readonly Condition[];
+
+const PRESENCE = /^(!?)\s*([^\s=!<>:,()]+)$/;
+const COMPARISON = /^([^\s=!<>:,()]+)\s*(==?|!=|<=?|>=?|:)([^=!<>,()]*)$/;
+const SET = /^([^\s=!<>:,()]+)\s+(in|notin)\s*\(([^()]*)\)$/;
+
+/** The error says where the selector is wrong, and what is expected there. */
+export function parseSelector(text: string): Result<Selector, string> {
+  const conditions: Condition[] = [];
+  // Commas separate conditions, except within parentheses.
+  for (const { 0: part, index } of text.matchAll(/(?:[^,(]|\([^)]*)+/g)) {
+    const written = part.trim();
+    if (written === '') continue;
+    const condition = parseCondition(written);
+    const position = index + part.indexOf(written) + 1;
+    if (condition === null)
+      return refused(`"${written}" at character ${position}: expected ${expectedFor(written)}`);
+    conditions.push(condition);
+  }
+  return ok(conditions);
+}
+
+function parseCondition(text: string): Condition | null {
+  const [, not, name] = PRESENCE.exec(text) ?? [];
+  if (name !== undefined) {
+    const isPresent = not === '';
+    return { text, key: name, isMetBy: () => isPresent, isMetWithout: !isPresent };
+  }
+  const [, key, sign = '', rest] = COMPARISON.exec(text) ?? [];
+  const value = rest?.trimStart();
+  if (key !== undefined && value !== undefined) {
+    if (/^[=!]/.test(sign)) return isOneOf(text, key, [value], sign !== '!=');
+    const compare = must(COMPARISONS[sign], sign);
+    const than = readValue(value);
+    return { text, key, isMetBy: (actual) => compare(actual, than), isMetWithout: false };
+  }
+  const [, setKey, membership, list] = SET.exec(text) ?? [];
+  return setKey === undefined || list === undefined
+    ? null
+    : isOneOf(text, setKey, list.split(','), membership === 'in');
+}
+
+function expectedFor(text: string): string {
+  if (/^[=<>:(]/.test(text)) return 'the key of a label before it';
+  if (/\s(in|notin)\b/.test(text)) return 'a list, as in site in (a,b)';
+  return 'one condition, such as app=web, memory>=2GB, gpu or !gpu';
+}
+
+/** The condition that the value is one of these, or with `isIn` false, none of them. */
+function isOneOf(text: string, key: string, list: readonly string[], isIn: boolean): Condition {
+  const values = list.map(readValue);
+  const isMetBy = (actual: LabelValue) => values.some((one) => isSame(actual, one)) === isIn;
+  return { text, key, isMetBy, isMetWithout: !isIn };
+}
+
+/** Numbers without a unit are texts here: version 1.10 is not version 1.1. */
+function isSame(a: LabelValue, b: LabelValue): boolean {
+  return (
+    a.text === b.text || (a.amount !== null && a.amount === b.amount && (a.hasUnit || b.hasUnit))
+  );
+}
+
+type Comparison = (actual: LabelValue, than: LabelValue) => boolean;
+
+const COMPARISONS: Readonly<Record<string, Comparison>> = {
+  '<': (actual, than) => order(actual, than) < 0,
+  '<=': (actual, than) => order(actual, than) <= 0,
+  '>': (actual, than) => order(actual, than) > 0,
+  '>=': (actual, than) => order(actual, than) >= 0,
+  ':': (actual, than) =>
+    than.amount === null ? actual.text === than.text : order(actual, than) >= 0,
+};
+
+/** Below 0 if `a` comes first. An amount and a text have no order: NaN. */
+function order(a: LabelValue, b: LabelValue): number {
+  if (a.amount !== null && b.amount !== null) return a.amount - b.amount;
+  if (a.amount !== null || b.amount !== null) return Number.NaN;
+  return Number(a.text > b.text) - Number(a.text < b.text);
+}
+
+function readValue(written: string): LabelValue {
+  const text = written.trim();
+  // Listing 5.2 of c12s has `4 GB`.
+  return { text, amount: parseBytes(text.replace(' ', '')), hasUnit: /[A-Za-z]$/.test(text) };
+}
+
+export function matches(selector: Selector, labels: Labels): boolean {
+  return matchesParsed(selector, parseLabels(labels));
+}
+
+export function matchesParsed(selector: Selector, labels: ParsedLabels): boolean {
+  for (const condition of selector) if (!isMet(condition, labels)) return false;
+  return true;
+}
+
+export function countUnmet(selector: Selector, labels: ParsedLabels): number {
+  let count = 0;
+  for (const condition of selector) if (!isMet(condition, labels)) count += 1;
+  return count;
+}
+
+function isMet({ isMetBy, isMetWithout, key }: Condition, labels: ParsedLabels): boolean {
+  const actual = labels.get(key);
+  return actual === undefined ? isMetWithout : isMetBy(actual);
+}
+
+/** The conditions that the labels do not meet, each with the present value. */
+export function lacksOf(selector: Selector, labels: Labels): readonly string[] {
+  const parsed = parseLabels(labels);
+  return selector
+    .filter((condition) => !isMet(condition, parsed))
+    .map(({ key, text }) => {
+      const actual = parsed.get(key);
+      return actual ? `${text} (has ${describeValue(actual)})` : text;
+    });
+}
+
+/** Exact amounts can be long: `7966360Ki`. */
+function describeValue({ amount, hasUnit, text }: LabelValue): string {
+  const rounded = amount !== null && hasUnit ? roundBytes(amount) : text;
+  return rounded.length < text.length ? rounded : text;
+}
+
+/** For labels that many selectors are compared with: to parse them takes longer than that. */
+export function parseLabels(labels: Labels): ParsedLabels {
+  return new Map(Object.entries(labels).map(([key, text]) => [key, readValue(text)]));
+}

@@ -1,0 +1,109 @@
+/**
+ * References to blobs. A blob is a sequence of bytes that is named by its hash (ADR 0030). A folder
+ * is a blob, too: the list of its files.
+ */
+
+import * as z from 'zod/mini';
+import { maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { parseJson } from '../../base/parse-json.ts';
+import { CodedError } from '../errors.ts';
+import { pathSchema } from './paths.ts';
+
+export const HASH_PATTERN = /^[0-9a-f]{64}$/;
+export const hashSchema = z.string().check(z.regex(HASH_PATTERN, 'a SHA-256 hash in hex'));
+export const blobBytesSchema = z.int().check(z.minimum(0), z.maximum(limits.blobBytes));
+
+/** The contents of a `kind: Artifact`. */
+export const blobReferenceSchema = z.strictObject({
+  sha256: hashSchema,
+  bytes: blobBytesSchema,
+  /** Whether the blob is the list of the files in a folder. */
+  folder: z._default(z.boolean(), false),
+});
+export type BlobReference = z.output<typeof blobReferenceSchema>;
+
+/** A client that uploads a blob. */
+export interface BlobSender {
+  readonly name: string;
+  /** Whether it may learn that the blob is stored already, and so skip the upload. */
+  readonly maySkip: boolean;
+}
+
+/** A blob that is a file. */
+export const fileBlobSchema = z.strictObject({ sha256: hashSchema, bytes: blobBytesSchema });
+export type FileBlob = z.output<typeof fileBlobSchema>;
+
+/** What an instance gets of an artifact. Only the orchestrator writes it. */
+export const instanceBlobSchema = z.strictObject({
+  ...blobReferenceSchema.shape,
+  /** Of the artifact, for people. */
+  name: z.string(),
+  path: z.string(),
+  /** Only nodes that run this variant need it. */
+  variant: z.optional(z.string()),
+});
+export type InstanceBlob = z.output<typeof instanceBlobSchema>;
+
+const folderSchema = z.object({
+  files: z
+    .array(
+      z.object({
+        path: pathSchema('entry'),
+        sha256: hashSchema,
+        bytes: blobBytesSchema,
+      }),
+    )
+    .check(maxItems(limits.artifactFiles)),
+});
+export type FolderFile = z.output<typeof folderSchema>['files'][number];
+
+/** The blob of a folder. The same files make the same blob. */
+export function writeFolder(files: readonly FolderFile[]): string {
+  const sorted = files
+    .map(({ path, sha256, bytes }) => ({ path, sha256, bytes }))
+    .sort((a, b) => (a.path < b.path ? -1 : 1));
+  return JSON.stringify({ files: sorted });
+}
+
+/** Throws `artifact_damaged`. */
+export function readFolder(text: string): readonly FolderFile[] {
+  const folder = folderSchema.safeParse(parseJson(text));
+  if (!folder.success) throw new CodedError('artifact_damaged', 'its list of files is not valid');
+  return folder.data.files;
+}
+
+/** The paths of all subfolders, each after its parent. Throws `too_large` above the limits. */
+export function subfoldersOf(files: readonly FolderFile[]): ReadonlySet<string> {
+  const folders = new Set<string>();
+  for (const { path } of files) {
+    for (let at = path.indexOf('/'), depth = 1; at >= 0; at = path.indexOf('/', at + 1)) {
+      if (depth++ > limits.artifactDepth)
+        throw new CodedError('too_large', `subfolders nest more than ${limits.artifactDepth} deep`);
+      folders.add(path.slice(0, at));
+    }
+    if (folders.size > limits.artifactFolders)
+      throw new CodedError('too_large', `more than ${limits.artifactFolders} subfolders`);
+  }
+  return folders;
+}
+
+/** What a file of this size takes on a disk: whole blocks, and one even if the file is empty. */
+export function diskBytesOf(bytes: number, blockBytes: number = limits.blockBytes): number {
+  return Math.max(1, Math.ceil(bytes / blockBytes)) * blockBytes;
+}
+
+/** What a folder with these files takes on a disk, including its subfolders. */
+export function diskBytesOfFolder(files: readonly FolderFile[]): number {
+  const folderBytes = subfoldersOf(files).size * limits.blockBytes;
+  return files.reduce((sum, { bytes }) => sum + diskBytesOf(bytes), folderBytes);
+}
+
+export function blobOf({ sha256, bytes }: FileBlob): BlobReference {
+  return { sha256, bytes, folder: false };
+}
+
+/** Without the other fields of the spec of an artifact. */
+export function contentsOf({ sha256, bytes, folder }: BlobReference): BlobReference {
+  return { sha256, bytes, folder };
+}

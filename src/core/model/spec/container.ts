@@ -1,0 +1,131 @@
+/** The fields of a spec that only containers have, and their rules (docs/how-to/containers.md). */
+
+import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { forManifests } from '../compatibility.ts';
+import { memorySchema } from './fields.ts';
+import { IMAGE_NAME_HINT, isImageName } from './image-name.ts';
+import { findPathProblem, pathSchema, toAbsolutePath } from './paths.ts';
+
+export const IMAGE_PULL_POLICIES = ['always', 'if-missing', 'never'] as const;
+export type ImagePullPolicy = (typeof IMAGE_PULL_POLICIES)[number];
+
+/** The `path` of the blob that holds the image. No artifact can have this path. */
+export const IMAGE_ARCHIVE_PATH = '';
+
+export function isImageArchive({ path }: { readonly path: string }): boolean {
+  return path === IMAGE_ARCHIVE_PATH;
+}
+
+export const imageSchema = boundedString(512).check(
+  forManifests(z.refine(isImageName, IMAGE_NAME_HINT)),
+);
+
+const pathInContainer = pathSchema('mountPoint');
+const readOnly = z._default(z.boolean(), false);
+
+const mountSchema = z.strictObject({
+  source: pathSchema('host'),
+  target: pathInContainer,
+  readOnly,
+});
+
+const deviceSchema = z.strictObject({
+  source: pathSchema('device'),
+  /** Without it, the same path as on the node. */
+  target: z.optional(pathInContainer),
+  readOnly,
+});
+
+const tmpfsSchema = z.strictObject({ path: pathInContainer, size: z.optional(memorySchema) });
+
+const capabilityList = z._default(
+  z
+    .array(z.string().check(z.regex(/^[A-Z_]{1,32}$/, 'a capability such as NET_ADMIN, or ALL')))
+    .check(maxItems(limits.capabilities)),
+  [],
+);
+
+/**
+ * What a container gets of its node. The newer fields have no defaults: tasks are stored with their
+ * defaults, and an older replica refuses fields that it does not know.
+ */
+export const hostAccessFields = {
+  mounts: z._default(z.array(mountSchema).check(maxItems(limits.mounts)), []),
+  devices: z.optional(z.array(deviceSchema).check(maxItems(limits.mounts))),
+  /** Folders in memory, which are empty at each start. */
+  tmpfs: z.optional(z.array(tmpfsSchema).check(maxItems(limits.mounts))),
+  /** Changes to the default capabilities of the engine. */
+  capabilities: z.optional(z.strictObject({ add: capabilityList, drop: capabilityList })),
+  /** The container has the network of its node, as a process does. */
+  hostNetwork: z.optional(z.boolean()),
+};
+
+interface ContainerFields {
+  readonly runtime: string;
+  readonly imageLogin?: string | undefined;
+  readonly imageArchive?: string | undefined;
+  readonly imagePullPolicy?: ImagePullPolicy | undefined;
+  readonly hostNetwork?: boolean | undefined;
+}
+
+/** The name of the artifact with the image of a service or a task. */
+export function imageArchiveOf(spec: ContainerFields): string | undefined {
+  return spec.imageArchive;
+}
+
+/** Whether its instances have addresses of their own. Others have the network of their node. */
+export function hasOwnNetwork({ hostNetwork, runtime }: ContainerFields): boolean {
+  return runtime === 'container' && !hostNetwork;
+}
+
+interface PortNumbers {
+  readonly containerPort?: number | undefined;
+  readonly hostPort?: number | undefined;
+}
+
+export function checkContainer(
+  spec: ContainerFields & { readonly ports?: readonly PortNumbers[] },
+): z.core.$ZodRawIssue[] {
+  const issues: z.core.$ZodRawIssue[] = [];
+  const refuse = (path: (string | number)[], message: string) =>
+    issues.push({ code: 'custom', input: spec, path, message });
+  for (const field of ['imageLogin', 'imagePullPolicy'] as const)
+    if (spec.imageArchive !== undefined && spec[field] !== undefined)
+      refuse([field], 'an image from an archive is never pulled: leave this out');
+  for (const [at, { containerPort, hostPort }] of (spec.ports ?? []).entries())
+    if (spec.hostNetwork && containerPort !== undefined && containerPort !== hostPort)
+      refuse(
+        ['ports', at, 'containerPort'],
+        `with hostNetwork the program listens on the node: write hostPort: ${containerPort} instead`,
+      );
+  return issues;
+}
+
+type PathList = readonly { readonly path: string }[];
+
+interface MountedFields {
+  readonly runtime: string;
+  readonly volumes: PathList;
+  readonly artifacts: PathList;
+  readonly secrets: readonly { readonly folder?: string | undefined }[];
+  /** Of a task. */
+  readonly inputs?: PathList;
+}
+
+/** Every runtime has these fields, but only in a container are their paths mount points (PT2). */
+export function checkMountPoints(spec: MountedFields): z.core.$ZodRawIssue[] {
+  if (spec.runtime !== 'container') return [];
+  const check = (written: string | undefined, ...path: (string | number)[]) => {
+    if (written === undefined || findPathProblem(written, 'file') !== null) return [];
+    const message = findPathProblem(toAbsolutePath(written), 'mountPoint');
+    return message === null ? [] : [{ code: 'custom' as const, input: spec, path, message }];
+  };
+  return [
+    ...(['volumes', 'artifacts', 'inputs'] as const).flatMap((field) =>
+      (spec[field] ?? []).flatMap(({ path }, at) => check(path, field, at, 'path')),
+    ),
+    ...spec.secrets.flatMap(({ folder }, at) => check(folder, 'secrets', at, 'folder')),
+  ];
+}

@@ -1,0 +1,77 @@
+/** Schemas of amounts and of commands, which users write in several fields. */
+
+import * as z from 'zod/mini';
+import { DURATION_PATTERN, parseDurationMs } from '../../base/duration.ts';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { BYTES_PATTERN, CORES_PATTERN, parseBytes, parseCores } from '../../base/quantity.ts';
+import { pathSchema } from './paths.ts';
+
+/** Accepts a number, or a text for `parse`. `hint` describes valid input in error messages. */
+export function quantity(
+  parse: (text: string) => number | null,
+  pattern: RegExp,
+  hint: string,
+  min: number,
+  max: number,
+) {
+  const number = z
+    .number(`expected ${hint}`)
+    .check(z.minimum(min, `at least ${min}`), z.maximum(max, `at most ${max}`));
+  const text = z.pipe(
+    z.string(),
+    z.transform((value: string, context) => {
+      const parsed = parse(value);
+      if (parsed === null || parsed < min || parsed > max) {
+        context.issues.push({ code: 'custom', message: `"${value}" is not ${hint}`, input: value });
+        return z.NEVER;
+      }
+      return parsed;
+    }),
+  );
+  const either = z.union([number, text], `expected ${hint}`);
+  // For the OpenAPI document. There, `pattern` applies to text only.
+  z.globalRegistry.add(either, { description: hint, pattern: pattern.source });
+  return either;
+}
+
+export const durationSchema = quantity(
+  parseDurationMs,
+  DURATION_PATTERN,
+  'a duration such as 500ms, 10s, 5m or 1h',
+  0,
+  365 * 86_400_000,
+);
+const PERCENT_PATTERN = /^(\d+(?:\.\d+)?)%$/;
+export const percentSchema = quantity(
+  (text) => {
+    const amount = PERCENT_PATTERN.exec(text)?.[1];
+    return amount === undefined ? null : Number(amount);
+  },
+  PERCENT_PATTERN,
+  'a percentage such as 90%',
+  1,
+  99,
+);
+export const cpuSchema = quantity(
+  parseCores,
+  CORES_PATTERN,
+  'an amount of CPU such as 0.5 or 250m',
+  0,
+  1024,
+);
+export const memorySchema = quantity(
+  parseBytes,
+  BYTES_PATTERN,
+  'an amount of memory such as 64Mi or 1G',
+  0,
+  2 ** 46,
+);
+
+/** A program and its arguments. */
+export const words = z
+  .array(boundedString(limits.commandWordBytes))
+  .check(maxItems(limits.commandWords));
+
+/** Where an instance or a task gets a file. */
+export const filePathSchema = pathSchema('file', 1024);

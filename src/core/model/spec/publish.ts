@@ -1,0 +1,89 @@
+/** Ports that orchestrators open for users of a service (docs/how-to/connections.md). */
+import * as z from 'zod/mini';
+import { NAME_HINT, NAME_PATTERN } from '../../base/ids.ts';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { FULL_NAME_SOURCE } from '../../base/namespaces.ts';
+import { connectionScopeSchema } from '../messages/connections.ts';
+import { fullNameSchema } from '../names.ts';
+
+const NAME = NAME_PATTERN.source.slice(1, -1);
+const portNumber = z.int().check(z.minimum(1), z.maximum(65535));
+
+const placeSchema = boundedString(limits.nodePathLength).check(
+  z.regex(
+    new RegExp(`^${NAME}(/${NAME})*$`),
+    'the name of an orchestrator, or a path such as region/munich',
+  ),
+);
+
+const hostSchema = boundedString(253).check(
+  z.regex(new RegExp(`^${NAME}(\\.${NAME})+$`), 'a host such as shop.example.org, in lower case'),
+);
+
+/** In the spec of a service. */
+export const publishSchema = z
+  .array(
+    z
+      .strictObject({
+        /** The orchestrator where the service is declared, or clusters below it. */
+        at: z._default(z.array(placeSchema).check(maxItems(limits.publishedPlaces)), []),
+        port: portNumber,
+        /** For TLS: the server name that the user's program sends. */
+        host: z.optional(hostSchema),
+        /** A secret with `certificate` and `key` for the host. Without it, the program ends TLS. */
+        certificate: z.optional(fullNameSchema),
+        /** Whether the program gets the user's address in a header. */
+        proxyProtocol: z._default(z.boolean(), false),
+        scope: connectionScopeSchema,
+      })
+      .check(
+        z.refine(({ certificate, host }) => certificate === undefined || host !== undefined, {
+          path: ['host'],
+          error: 'a certificate needs the host that it is for',
+        }),
+      ),
+  )
+  .check(maxItems(limits.servicePublishedPorts));
+
+/** A published port, as an orchestrator knows it and tells it its clusters. */
+export const publishedPortSchema = z.strictObject({
+  /** The path from this orchestrator to the cluster that opens the port. Empty: it does itself. */
+  at: z.union([z.literal(''), placeSchema]),
+  port: portNumber,
+  host: z.optional(hostSchema),
+  proxyProtocol: z._default(z.boolean(), false),
+  /** Users reach only instances at the site that opens the port (ADR 0052). */
+  staysInSite: z.optional(z.literal(true)),
+  /** The name of the service, with `../` for each level between this orchestrator and its own. */
+  service: boundedString(limits.nodePathLength).check(
+    z.regex(new RegExp(`^(\\.\\./)*${FULL_NAME_SOURCE}$`), NAME_HINT),
+  ),
+});
+export type PublishedPort = z.output<typeof publishedPortSchema>;
+
+/** A published port that could not be opened. */
+export const closedPortSchema = z.extend(publishedPortSchema, {
+  /** Why, for a person to read. */
+  reason: boundedString(limits.reasonLength),
+});
+export type PortFailure = z.output<typeof closedPortSchema>;
+
+/** Where a replica opens published ports. */
+const publishedAddressSchema = z.strictObject({
+  at: publishedPortSchema.shape.at,
+  /** An IP address or a host name. */
+  address: boundedString(253).check(z.regex(/^[\w.:%-]+$/)),
+});
+export const publishedAddressesSchema = z
+  .array(publishedAddressSchema)
+  .check(maxItems(limits.publishedAddresses));
+export type PublishedAddress = z.output<typeof publishedAddressSchema>;
+
+/** A published port that is open at one replica. */
+export const openPortSchema = z.strictObject({
+  ...publishedAddressSchema.shape,
+  port: portNumber,
+  host: z.optional(hostSchema),
+});
+export type OpenPort = z.output<typeof openPortSchema>;

@@ -1,0 +1,228 @@
+/**
+ * Self-organising services (docs/explanations/self-organising.md): what operators declare, what
+ * nodes report about the users, and what a DNS server has to know to answer them.
+ */
+import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { NETWORK_PATTERN } from '../../base/networks.ts';
+import { durationSchema } from './fields.ts';
+
+const copies = z.int().check(z.minimum(0), z.maximum(limits.replicas));
+
+export const selfOrganisingSchema = z
+  .strictObject({
+    /** Without users, this many instances stay. */
+    min: z._default(copies, 1),
+    max: copies.check(z.minimum(1)),
+    /** Users whose round trips take longer get another instance. Without it, none do. */
+    latency: z.optional(durationSchema),
+    /** An instance without connections for this time ends. */
+    idleAfter: z._default(durationSchema, 600_000),
+    /** `measured`: a measured round trip from the same network counts before the distance. */
+    distance: z.optional(z.literal('measured', 'measured, or leave it out')),
+  })
+  .check(
+    z.refine(({ max, min }) => min <= max, { path: ['min'], error: 'min is larger than max' }),
+  );
+export type SelfOrganising = z.output<typeof selfOrganisingSchema>;
+
+/**
+ * Users find a self-organising service by its DNS name, which has no port. So its TCP ports are the
+ * same on each node.
+ */
+export function checkUserPorts(spec: {
+  readonly replicas: unknown;
+  readonly ports: readonly {
+    readonly protocol: string;
+    readonly reach: string;
+    readonly hostPort?: number | undefined;
+  }[];
+  readonly selfOrganising?: unknown;
+}): z.core.$ZodRawIssue[] {
+  if (spec.selfOrganising === undefined) return [];
+  const refuse = (path: (string | number)[], message: string) =>
+    [{ code: 'custom', input: spec, path, message }] satisfies z.core.$ZodRawIssue[];
+  if (typeof spec.replicas !== 'number')
+    return refuse(['replicas'], 'a self-organising service begins with a number of instances');
+  const at = spec.ports.findIndex(
+    ({ hostPort, protocol }) => protocol === 'tcp' && hostPort === undefined,
+  );
+  if (at >= 0)
+    return refuse(
+      ['ports', at, 'hostPort'],
+      'needed in a self-organising service: its users find it by DNS, which tells no port',
+    );
+  return spec.ports.some(({ protocol, reach }) => protocol === 'tcp' && reach === 'network')
+    ? []
+    : refuse(
+        ['ports'],
+        'a self-organising service needs a TCP port that its users reach, by which it sees them',
+      );
+}
+
+/** The resources of a machine whose use is measured. */
+export const MEASURED_RESOURCES = ['cpu', 'memory', 'disk', 'gpu'] as const;
+export type MeasuredResource = (typeof MEASURED_RESOURCES)[number];
+
+const percent = z.int().check(z.minimum(0), z.maximum(100));
+const latencyMs = z.number().check(z.minimum(0), z.maximum(600_000));
+const network = boundedString(64).check(z.regex(NETWORK_PATTERN));
+const latitude = z.number().check(z.minimum(-90), z.maximum(90));
+const longitude = z.number().check(z.minimum(-180), z.maximum(180));
+const address = boundedString(253).check(z.regex(/^\P{Cc}*$/u));
+
+/** The users of an instance in one network. */
+const usersOfNetworkSchema = z.strictObject({
+  network,
+  /** How many addresses are connected. */
+  users: z.int().check(z.minimum(1), z.maximum(1_000_000)),
+  /** The mean of their median round trips. */
+  latencyMs,
+  /** Set if this is above the limit of the service. */
+  isSlow: z.optional(z.literal(true)),
+});
+export type UsersOfNetwork = z.output<typeof usersOfNetworkSchema>;
+
+/** The resources in use, in percent. A machine without a GPU reports none. */
+export const resourceUseSchema = z.strictObject({
+  cpu: percent,
+  memory: percent,
+  disk: percent,
+  gpu: z.optional(percent),
+});
+export type ResourceUse = z.output<typeof resourceUseSchema>;
+
+const position = z.strictObject({ latitude, longitude });
+const port = z.int().check(z.minimum(1), z.maximum(65535));
+const freeSum = z.int().check(z.minimum(0), z.maximum(100_000_000));
+
+/**
+ * A cell of a capacity grid: a square of 360 / 2^bits degrees (core/capacity/grid.ts). The free
+ * resources are sums over its instances, in percent of a machine, so that merging is exact.
+ */
+export const gridCellSchema = z.strictObject({
+  row: z.int().check(z.minimum(0)),
+  column: z.int().check(z.minimum(0)),
+  instances: z.int().check(z.minimum(1), z.maximum(1_000_000)),
+  free: z.strictObject({ cpu: freeSum, memory: freeSum, disk: freeSum, gpu: freeSum }),
+  /** Where users of this cell are sent: the instance with the most free CPU. */
+  best: z.strictObject({ address, port, position, freeCpu: percent }),
+});
+export type GridCell = z.output<typeof gridCellSchema>;
+
+export const capacityGridSchema = z.strictObject({
+  bits: z.int().check(z.minimum(0), z.maximum(24)),
+  cells: z.array(gridCellSchema).check(maxItems(limits.gridCells)),
+});
+export type CapacityGrid = z.output<typeof capacityGridSchema>;
+
+/**
+ * What a node reports about an instance of a self-organising service, and a cluster about all of
+ * its copies. Figures change in steps, because each change is a message.
+ */
+export const instanceUsageSchema = z.strictObject({
+  /**
+   * The networks with slow users, and others too if the machine is overloaded or if distances are
+   * measured. The slow ones first, then those with the most users. From a cluster: the users for
+   * which it has found no better instance.
+   */
+  users: z.array(usersOfNetworkSchema).check(maxItems(limits.reportedNetworks)),
+  resources: resourceUseSchema,
+  /** The resource that is above its limit on this machine. */
+  overload: z.optional(z.enum(MEASURED_RESOURCES)),
+  /** It has had no connection for `idleAfter`. */
+  isIdle: z.optional(z.literal(true)),
+  /** From a cluster: the number of its copies, and where they are. */
+  copies: z.optional(copies.check(z.minimum(1))),
+  grid: z.optional(capacityGridSchema),
+  /** From a cluster: users that it has moved, and the address that they get now. */
+  moves: z.optional(
+    z.array(z.strictObject({ network, address, port })).check(maxItems(limits.reportedNetworks)),
+  ),
+});
+export type InstanceUsage = z.output<typeof instanceUsageSchema>;
+
+/** An instance, or the instances of one cell of a grid, to which users can be sent. */
+const destinationSchema = z.strictObject({
+  instance: z.string(),
+  address: z.string(),
+  port: z.int(),
+  /** All ports of the instance. Missing: only `port` is known, and it is a TCP port. */
+  ports: z.optional(
+    z.array(z.strictObject({ name: z.string(), protocol: z.enum(['tcp', 'udp']), port: z.int() })),
+  ),
+  position: z.optional(position),
+});
+export type Destination = z.output<typeof destinationSchema>;
+
+/** All that is needed to tell a user which instance of a service to use. */
+export const serviceDirectorySchema = z.strictObject({
+  service: z.string(),
+  /** The ready instances. Empty: there is none now. */
+  destinations: z.array(destinationSchema),
+  /** Published ports, for users who reach no instance directly. Missing: none. */
+  published: z.optional(z.array(destinationSchema)),
+  /** Networks whose users were moved: to `destinations[destination]`. */
+  moves: z.array(z.strictObject({ network, destination: z.int() })),
+  /** With `distance: measured`: the round trips from a network to `destinations[destination]`. */
+  measured: z.array(z.strictObject({ network, destination: z.int(), latencyMs })),
+  /**
+   * Whether it may end for lack of users, and has no ready instance now. A question starts one.
+   */
+  startsOnDemand: z.boolean(),
+  /** The service runs at each site, so no other server of the zone may answer for this one. */
+  staysInSite: z.optional(z.literal(true)),
+  /** A new leader has not heard all children, so an earlier directory may contain more. */
+  isIncomplete: z.optional(z.literal(true)),
+});
+export type ServiceDirectory = z.output<typeof serviceDirectorySchema>;
+
+/** What an operator sees of the users of a service. */
+export const serviceUsersViewSchema = z.strictObject({
+  instances: z.array(
+    z.strictObject({
+      id: z.string(),
+      node: z.string(),
+      /** Of a cluster: how many copies it runs, and how many it may run. */
+      copies,
+      mostCopies: copies,
+      resources: resourceUseSchema,
+      overload: z.nullable(z.enum(MEASURED_RESOURCES)),
+      isIdle: z.boolean(),
+    }),
+  ),
+  /** Users with long round trips, by position. */
+  groups: z.array(
+    z.strictObject({
+      instance: z.string(),
+      networks: z.array(network),
+      users: z.int(),
+      position,
+      latencyMs,
+    }),
+  ),
+  /** The last moves, oldest first. */
+  moves: z.array(z.strictObject({ network, from: z.string(), to: z.string(), atMs: z.number() })),
+  grid: capacityGridSchema,
+  /** The instances outside this cluster, as its parent last described them. */
+  siblings: z.nullable(capacityGridSchema),
+});
+export type ServiceUsersView = z.output<typeof serviceUsersViewSchema>;
+
+export interface UserRoundTrip {
+  /** The address of the user. */
+  readonly address: string;
+  /** Smoothed by the kernel. */
+  readonly latencyMs: number;
+}
+
+export interface UserConnections {
+  /** The users with an open connection. An address stands there once. */
+  readonly connected: readonly string[];
+  /**
+   * The newest round trip of each connection on which one was measured since the last read, or
+   * which has closed.
+   */
+  readonly roundTrips: readonly UserRoundTrip[];
+}

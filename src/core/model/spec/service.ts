@@ -1,0 +1,365 @@
+/**
+ * The schema of a service, for manifests, the API, the log and the messages to children. Users
+ * write amounts such as `64Mi` or `10s`; the parsed form has plain numbers (cores, bytes,
+ * milliseconds). Parsing the parsed form again changes nothing.
+ */
+
+import * as z from 'zod/mini';
+import { NAME_HINT, NAME_PATTERN } from '../../base/ids.ts';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { FULL_NAME_PATTERN } from '../../base/namespaces.ts';
+import { forManifests } from '../compatibility.ts';
+import { labelsSchema } from '../labels.ts';
+import { fullNameSchema, metadataSchema, sharedWithSchema } from '../names.ts';
+import { objectUseSchema } from '../object.ts';
+import type { InstanceBlob } from './artifact.ts';
+import { checkContainer, hostAccessFields, IMAGE_PULL_POLICIES, imageSchema } from './container.ts';
+import { checkDeclaredSpec } from './declared-spec.ts';
+import { deviceCountsSchema } from './devices.ts';
+import { cpuSchema, durationSchema, filePathSchema, memorySchema, words } from './fields.ts';
+import { checkHealthPorts, healthSchema } from './health.ts';
+import { pathSchema } from './paths.ts';
+import { publishSchema } from './publish.ts';
+import { DEFAULT_STOP_GRACE_MS } from './runtime-abilities.ts';
+import type { UsedSecrets } from './secrets.ts';
+import { checkUserPorts, selfOrganisingSchema } from './self-organising.ts';
+import { disconnectSchema, restartSchema, updateSchema } from './update-and-restart.ts';
+import { usesSchema } from './uses.ts';
+import { checkHasVariants, checkVariants, variantsSchema } from './variant-schema.ts';
+import { checkVm } from './vm.ts';
+import { checkVolumes, volumesSchema } from './volume.ts';
+
+export const API_VERSION = 'tendril/v1';
+
+export const nameSchema = z.string().check(z.regex(NAME_PATTERN, `a name has ${NAME_HINT}`));
+z.globalRegistry.add(nameSchema, { description: NAME_HINT });
+
+const latitude = z.number().check(z.minimum(-90), z.maximum(90));
+const longitude = z.number().check(z.minimum(-180), z.maximum(180));
+export const positionSchema = z.strictObject({ latitude, longitude });
+
+const portSchema = z.strictObject({
+  name: z._default(nameSchema, 'http'),
+  /**
+   * The port inside a container. A process finds its port in the environment variables `PORT` and
+   * `PORT_<NAME>`.
+   */
+  containerPort: z.optional(z.int().check(z.minimum(1), z.maximum(65535))),
+  /** A fixed port on the node. Without it, the node chooses a free port. */
+  hostPort: z.optional(z.int().check(z.minimum(1), z.maximum(65535))),
+  protocol: z._default(z.enum(['tcp', 'udp']), 'tcp'),
+  /** Who may connect: all, only this machine, or only services that declare its use. */
+  reach: z._default(z.enum(['network', 'node', 'services']), 'network'),
+});
+
+const areDistinct = (keys: readonly string[]) => new Set(keys).size === keys.length;
+const portsSchema = z
+  .array(portSchema)
+  .check(
+    maxItems(limits.ports),
+    forManifests(
+      z.refine(
+        (ports) => areDistinct(ports.map(({ name }) => name)),
+        'two ports have the same name; give each a name of its own (without one a port is called http)',
+      ),
+    ),
+    forManifests(
+      z.refine(
+        (ports) =>
+          areDistinct(
+            ports.flatMap(({ hostPort, protocol }) =>
+              hostPort === undefined ? [] : [`${hostPort}/${protocol}`],
+            ),
+          ),
+        'two ports have the same hostPort and protocol; only one can listen there',
+      ),
+    ),
+  );
+
+export const PLACEMENT_POLICIES = [
+  'first-fit',
+  'least-loaded',
+  'best-fit',
+  'spread',
+  'nearest',
+] as const;
+export type PlacementPolicyName = (typeof PLACEMENT_POLICIES)[number];
+
+const placementSchema = z.strictObject({
+  /** How candidates are ranked. Without it, the default policy of the orchestrator applies. */
+  policy: z.optional(z.enum(PLACEMENT_POLICIES)),
+  /** The accepted CPU architectures, in the names of `uname` or Docker; empty: all. */
+  architecture: z._default(z.array(boundedString(32)).check(maxItems(16)), []),
+  /** Labels that the node must have. */
+  labels: z._default(labelsSchema, {}),
+  /** A circle that must contain the node. */
+  area: z.optional(
+    z.strictObject({ latitude, longitude, radiusKm: z.number().check(z.gt(0), z.maximum(20_040)) }),
+  ),
+  /** The position for the policy `nearest`. */
+  near: z.optional(positionSchema),
+  /** The name of a cluster, or the value of the nodes' label `location`. Ignores case. */
+  location: z.optional(boundedString(128).check(z.minLength(1))),
+  /** The name of the only accepted cluster. */
+  cluster: z.optional(nameSchema),
+  /** The name of the only accepted node. */
+  node: z.optional(nameSchema),
+});
+
+/** The memory that an instance reserves by default. */
+export const DEFAULT_MEMORY_BYTES = 64 * 2 ** 20;
+
+const resourcesSchema = z.strictObject({
+  cpu: z._default(cpuSchema, 0.1),
+  /**
+   * Reserved for each instance, which cannot use more. Without it, `DEFAULT_MEMORY_BYTES` are
+   * reserved, and the instance may use more.
+   */
+  memory: z.optional(memorySchema),
+  disk: z._default(memorySchema, 0),
+  /** How many devices of each kind an instance has for itself. */
+  devices: z.optional(deviceCountsSchema(limits.nodeDevices)),
+});
+
+const env = z
+  .record(
+    z
+      .string()
+      .check(
+        z.regex(
+          /^[A-Za-z_][A-Za-z0-9_]{0,254}$/,
+          'an environment name has letters, digits and "_"',
+        ),
+      ),
+    boundedString(limits.envValueBytes),
+  )
+  .check(
+    z.refine(
+      (entries) => Object.keys(entries).length <= limits.envEntries,
+      `at most ${limits.envEntries} entries`,
+    ),
+  );
+
+/**
+ * The effect of a changed config or secret on running instances: replace them, send SIGHUP after
+ * the new files are written, or only write the files.
+ */
+const onChange = z._default(z.enum(['restart', 'signal', 'none']), 'restart');
+
+const contentsUseSchema = z
+  .strictObject({
+    name: fullNameSchema,
+    /** Each value becomes a file in this folder, or else an environment variable. */
+    folder: z.optional(filePathSchema),
+    onChange,
+  })
+  .check(
+    z.refine((use) => use.folder !== undefined || use.onChange === 'restart', {
+      path: ['onChange'],
+      error:
+        'environment variables only change with a restart: name a folder, or leave onChange out',
+    }),
+  );
+
+const fileSchema = z.strictObject({
+  /** Relative to the working folder of a process; absolute in a container. */
+  path: pathSchema('file', 1280),
+  text: boundedString(limits.configBytes),
+  onChange,
+});
+export type InstanceFile = z.output<typeof fileSchema>;
+
+const artifactUseSchema = z.strictObject({
+  name: fullNameSchema,
+  /** As the path of a file. */
+  path: filePathSchema,
+});
+
+/** `per-node`: one instance on each suitable node. `per-cluster`: one at each suitable site. */
+export const COVERAGES = ['per-node', 'per-cluster'] as const;
+const REPLICAS_HINT = `expected a whole number up to ${limits.replicas}, per-node or per-cluster`;
+const replicas = z.union(
+  [z.int().check(z.minimum(0), z.maximum(limits.replicas)), z.enum(COVERAGES)],
+  REPLICAS_HINT,
+);
+
+const common = {
+  replicas: z._default(replicas, 1),
+  env: z._default(env, {}),
+  configs: z._default(z.array(contentsUseSchema).check(maxItems(limits.instanceFiles)), []),
+  secrets: z._default(z.array(contentsUseSchema).check(maxItems(limits.serviceSecrets)), []),
+  files: z._default(z.array(fileSchema).check(maxItems(limits.instanceFiles)), []),
+  artifacts: z._default(z.array(artifactUseSchema).check(maxItems(limits.serviceArtifacts)), []),
+  /** Objects that the program reads and writes while it runs. */
+  objects: z._default(z.array(objectUseSchema).check(maxItems(limits.objectUses)), []),
+  volumes: z._default(volumesSchema, []),
+  /** Services that the program connects to (ADR 0031). */
+  uses: z._default(usesSchema, []),
+  /** Other namespaces whose services may use this one. */
+  sharedWith: z.optional(sharedWithSchema),
+  ports: z._default(portsSchema, []),
+  /** Ports that orchestrators open for its users (ADR 0031). */
+  publish: z._default(publishSchema, []),
+  resources: z.prefault(resourcesSchema, {}),
+  placement: z.prefault(placementSchema, {}),
+  disconnect: z.prefault(disconnectSchema, {}),
+  update: z.prefault(updateSchema, {}),
+  restart: z.prefault(restartSchema, {}),
+  health: z.prefault(healthSchema, {}),
+  /** The service runs near its users, and ends without them. `replicas` is the first number. */
+  selfOrganising: z.optional(selfOrganisingSchema),
+  /** The time between SIGTERM and SIGKILL when an instance is stopped. */
+  stopGrace: z._default(durationSchema, DEFAULT_STOP_GRACE_MS),
+};
+
+/** The fields of runtimes without containers. */
+const native = {
+  /** A user of the node, but not root. Without it, each instance has its own user id. */
+  user: z.optional(
+    z.string().check(
+      z.regex(/^[A-Za-z_][A-Za-z0-9_.-]{0,31}$/, "a user's login name"),
+      z.refine((name) => name !== 'root', 'any user but root'),
+    ),
+  ),
+  /** `none`: runs as the user of tendril, often root. Only some nodes allow it. */
+  isolation: z.optional(z.literal('none', 'none, or leave it out')),
+};
+
+const processSpec = z.strictObject({
+  runtime: z.literal('process'),
+  /** The program and its arguments. No shell interprets them. */
+  command: words.check(z.minLength(1, 'name the program to run')),
+  workingDir: z.optional(pathSchema('file')),
+  ...native,
+  ...common,
+});
+
+const scriptSpec = z.strictObject({
+  runtime: z.literal(['python', 'javascript']),
+  /** The text of the script. In a manifest, `scriptFile` can name a file, which the CLI reads. */
+  script: boundedString(limits.scriptBytes).check(z.minLength(1)),
+  args: z._default(words, []),
+  ...native,
+  ...common,
+});
+
+const wasmSpec = z.strictObject({
+  runtime: z.literal('wasm'),
+  /** The path of a module in `artifacts`. In a manifest, `moduleFile` can name a local file. */
+  module: filePathSchema,
+  args: scriptSpec.shape.args,
+  ...native,
+  ...common,
+});
+
+const containerSpec = z.strictObject({
+  runtime: z.literal('container'),
+  /** For example `busybox`, `busybox:1.36` or `busybox@sha256:...`. */
+  image: imageSchema,
+  /** A secret with `username` and `password` for the registry of the image. */
+  imageLogin: z.optional(fullNameSchema),
+  /** Without it: `always` for the tag `latest`, else `if-missing`. */
+  imagePullPolicy: z.optional(z.enum(IMAGE_PULL_POLICIES)),
+  /** An artifact with the output of `docker save`. The node takes the image from there. */
+  imageArchive: z.optional(fullNameSchema),
+  /** Replaces the `ENTRYPOINT` of the image, and takes away its `CMD`. */
+  entrypoint: z.optional(words),
+  command: z.optional(words),
+  /** A user of the image, by name or number, and a group if wanted: `1000:1000`. */
+  user: z.optional(
+    z.string().check(z.regex(/^[\w.-]{1,64}(:[\w.-]{1,64})?$/, 'a user such as 1000 or node:node')),
+  ),
+  workingDir: z.optional(pathSchema('file')),
+  ...hostAccessFields,
+  ...common,
+});
+
+const BOOT_FILE_HINT =
+  'expected the name of an artifact; send a file with tendril artifact put NAME PATH';
+const bootFile = z.optional(z.string().check(z.regex(FULL_NAME_PATTERN, BOOT_FILE_HINT)));
+const vmSpec = z.strictObject({
+  runtime: z.literal('vm'),
+  /** Names of artifacts. The guest boots from the kernel, or else from the disk. */
+  kernel: bootFile,
+  initrd: bootFile,
+  disk: bootFile,
+  commandLine: z.optional(boundedString(limits.vmCommandLineLength)),
+  ...native,
+  ...common,
+});
+
+const specs = [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] as const;
+const runtimes = specs.flatMap(({ shape }) => shape.runtime.def.values);
+
+const RUNTIME_HINT = `runtime is one of ${runtimes.join(', ')}`;
+export const runtimeError = {
+  error: ({ code }: z.core.$ZodRawIssue) => (code === 'invalid_union' ? RUNTIME_HINT : undefined),
+};
+
+/** Of a service without variants. */
+export const serviceSpecSchema = z.discriminatedUnion('runtime', specs, runtimeError).check(
+  z.refine(
+    (spec) =>
+      spec.runtime === 'container' || spec.user === undefined || spec.isolation === undefined,
+    {
+      error: 'isolation: none runs it as tendril does; leave out user, or this',
+      path: ['isolation'],
+    },
+  ),
+  (context) => {
+    context.issues.push(...checkHealthPorts(context.value), ...checkContainer(context.value));
+  },
+  (context) => {
+    context.issues.push(...checkUserPorts(context.value), ...checkVolumes(context.value));
+  },
+  // A spec from the parent has blobs in the place of its boot files. Clients have to read it.
+  forManifests(z.superRefine((spec, { issues }) => void issues.push(...checkVm(spec)))),
+);
+
+export const variantsSpecSchema = z.strictObject({
+  runtime: z.optional(z.undefined()),
+  variants: variantsSchema,
+  ...common,
+});
+
+/** What the orchestrator has put in the place of the names of secrets and artifacts. */
+interface SpecContents {
+  /** Missing in `default`. */
+  readonly namespace?: string | undefined;
+  readonly sealed?: UsedSecrets | undefined;
+  readonly blobs?: readonly InstanceBlob[] | undefined;
+}
+/** What a node runs. `variant`: the name of the variant from which it was made. */
+export type PlainSpec = z.output<typeof serviceSpecSchema> &
+  SpecContents & { readonly variant?: string | undefined };
+export type SpecWithVariants = z.output<typeof variantsSpecSchema> & SpecContents;
+export type ServiceSpec = PlainSpec | SpecWithVariants;
+export type RuntimeName = PlainSpec['runtime'];
+export type Position = z.output<typeof positionSchema>;
+export type PortSpec = ServiceSpec['ports'][number];
+export type PortProtocol = PortSpec['protocol'];
+
+const declaredPlainSchema = serviceSpecSchema.check(checkDeclaredSpec);
+const declaredSpecSchema = z.discriminatedUnion(
+  'runtime',
+  [
+    declaredPlainSchema,
+    variantsSpecSchema.check(
+      checkHasVariants(RUNTIME_HINT),
+      checkVariants(declaredPlainSchema, Object.keys(common)),
+    ),
+  ],
+  runtimeError,
+);
+
+export const serviceSchema = z.strictObject({
+  apiVersion: z.literal(API_VERSION),
+  kind: z.literal('Service'),
+  metadata: metadataSchema,
+  spec: declaredSpecSchema,
+});
+/** The parsed form of a service. */
+export type ServiceResource = z.output<typeof serviceSchema>;
+/** A service as a user may write it. */
+export type ServiceManifest = z.input<typeof serviceSchema>;

@@ -1,0 +1,108 @@
+/** Compares two specs of a service: what does the change mean for running instances? */
+import { isEqual } from '../../base/equal.ts';
+import { isForProgram } from './secrets.ts';
+import type { InstanceFile, ServiceSpec } from './service.ts';
+import { writeSpec } from './stored-spec.ts';
+
+/**
+ * `settings`: running instances get the new settings without a restart, as in Nomad. `instances`:
+ * every instance is replaced. A change of `replicas` alone is `none`.
+ */
+export type SpecChange = 'none' | 'settings' | 'instances';
+
+export function changeOf(before: ServiceSpec, after: ServiceSpec): SpecChange {
+  if (!isSameProgram(before, after) || !isSamePlace(before, after)) return 'instances';
+  return isEqual(settingsOf(before), settingsOf(after)) ? 'none' : 'settings';
+}
+
+/** Whether an instance of one spec can continue as an instance of the other. */
+export function isSameProgram(before: ServiceSpec, after: ServiceSpec): boolean {
+  return isEqual(programOf(before), programOf(after));
+}
+
+/** Whether both specs accept the same nodes. */
+export function isSamePlace(before: ServiceSpec, after: ServiceSpec): boolean {
+  return isEqual(acceptedNodesOf(before), acceptedNodesOf(after));
+}
+
+/**
+ * Without the sealed texts, which differ each time although the contents are the same, and without
+ * the number of replicas, which is not sent to children. `per-node` and `per-cluster` are.
+ */
+function settingsOf({ replicas, sealed, ...spec }: ServiceSpec): unknown {
+  const places = typeof replicas === 'number' ? null : replicas;
+  return { ...spec, replicas: places, sealed: sealed?.used };
+}
+
+/** What has new contents that running instances can get: files, and the folders of secrets. */
+export function changedContents(
+  before: ServiceSpec,
+  after: ServiceSpec,
+): readonly Pick<InstanceFile, 'onChange'>[] {
+  const texts = new Map(before.files.map(({ path, text }) => [path, text]));
+  const digests = new Set(before.sealed?.used.map(({ digest }) => digest));
+  const secrets = after.sealed?.used ?? [];
+  return [
+    ...after.files.filter(({ path, text }) => texts.get(path) !== text),
+    ...secrets.filter((use) => isForProgram(use) && !digests.has(use.digest)),
+  ];
+}
+
+/** Everything but settings, placement, and files that can change while the program runs. */
+function programOf({
+  replicas,
+  update,
+  restart,
+  stopGrace,
+  disconnect,
+  placement,
+  files,
+  sealed,
+  selfOrganising,
+  publish,
+  sharedWith,
+  ...program
+}: ServiceSpec): unknown {
+  return {
+    ...program,
+    files: files.filter(({ onChange }) => onChange === 'restart'),
+    sealed: (sealed?.used ?? [])
+      .filter(isForProgram)
+      // The folders of a running container stay the same, but their files can change.
+      .map(({ digest, ...use }) => (use.onChange === 'restart' ? { ...use, digest } : use)),
+  };
+}
+
+/** Without the policy, which only ranks the accepted nodes for new instances. */
+function acceptedNodesOf({ placement: { policy, ...conditions } }: ServiceSpec): unknown {
+  return conditions;
+}
+
+/** The fields in which the specs differ, such as `image: web:1 -> web:2` or `env.LEVEL`. */
+export function changedFields(before: ServiceSpec, after: ServiceSpec): string[] {
+  const [old, now] = [before, after].map(
+    (spec) => writeSpec({ ...spec, replicas: 1 }) as Readonly<Record<string, unknown>>,
+  );
+  return fieldNames(old, now).flatMap((name) => {
+    const [from, to] = [old?.[name], now?.[name]];
+    if (isEqual(from, to)) return [];
+    if (name === 'env')
+      return fieldNames(from, to).flatMap((key) => changedVariable(key, from, to));
+    const isShort = [from, to].every((one) => typeof one === 'string' && one.length <= SHORT);
+    return isShort ? `${name}: ${from} -> ${to}` : name;
+  });
+}
+
+const SHORT = 60;
+
+function fieldNames(...objects: readonly unknown[]): string[] {
+  return [...new Set(objects.flatMap((object) => Object.keys(object ?? {})))];
+}
+
+/** Without the value, which may be a password. */
+function changedVariable(key: string, from: unknown, to: unknown): string[] {
+  const [before, after] = [from, to].map(
+    (env) => (env as Record<string, string> | undefined)?.[key],
+  );
+  return before === after ? [] : [`env.${key}`];
+}

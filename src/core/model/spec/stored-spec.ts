@@ -1,0 +1,84 @@
+/**
+ * The form in which specs of services are stored and sent. It omits defaults, so that the previous
+ * and the next version of tendril can read it.
+ */
+
+import * as z from 'zod/mini';
+import { assert } from '../../base/assert.ts';
+import { tolerant, withoutDefaults } from '../compatibility.ts';
+import { namespaceNameSchema } from '../names.ts';
+import { instanceBlobSchema } from './artifact.ts';
+import { sealedSecretsSchema } from './secrets.ts';
+import {
+  DEFAULT_MEMORY_BYTES,
+  type PlainSpec,
+  type ServiceSpec,
+  serviceSpecSchema,
+  variantsSpecSchema,
+} from './service.ts';
+import { checkVariants, variantNameSchema } from './variant-schema.ts';
+
+/**
+ * The format of stored specs. Data without a format number has format 1.
+ *  2: defaults are left out, so an explicit `memory: 64Mi` or `order: start-first` differs from
+ *  none.
+ */
+export const SPEC_FORMAT = 2;
+
+/** `update.provenAfter` where none was written. */
+const OLD_PROVEN_AFTER_MS = 2_000;
+const NEW_PROVEN_AFTER_MS = 10_000;
+const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSchema.def.options;
+const contents = {
+  namespace: z.optional(namespaceNameSchema),
+  sealed: z.optional(sealedSecretsSchema),
+  blobs: z.optional(z.readonly(z.array(instanceBlobSchema))),
+  variant: z.optional(variantNameSchema),
+};
+export const storedPlainSpecSchema = z.discriminatedUnion('runtime', [
+  z.extend(processSpec, contents),
+  z.extend(scriptSpec, contents),
+  z.extend(containerSpec, contents),
+  z.extend(vmSpec, contents),
+  z.extend(wasmSpec, contents),
+]);
+/** A spec in the log, in the state and in messages. */
+export const storedSpecSchema = z.discriminatedUnion('runtime', [
+  ...storedPlainSpecSchema.def.options,
+  z.extend(variantsSpecSchema, contents).check(checkVariants(tolerant(storedPlainSpecSchema), [])),
+]);
+
+const storedForms = new WeakMap<ServiceSpec, unknown>();
+
+/** Cached, because thousands of instances can share one spec. */
+export function writeSpec(spec: ServiceSpec): unknown {
+  const cached = storedForms.get(spec);
+  if (cached !== undefined) return cached;
+  const stored = withoutDefaults(storedSpecSchema, spec);
+  storedForms.set(spec, stored);
+  return stored;
+}
+
+/** For what a node or a task has stored. Throws also if the spec has variants. */
+export function readPlainSpec(stored: unknown, format?: number): PlainSpec {
+  const spec = readSpec(stored, format);
+  assert(spec.runtime !== undefined, 'a spec without variants');
+  return spec;
+}
+
+/** Throws if the spec is not valid. */
+export function readSpec(stored: unknown, format = 1): ServiceSpec {
+  const spec = tolerant(storedSpecSchema).parse(stored);
+  if (format >= 2) return spec;
+  const { memory, ...resources } = spec.resources;
+  const { order, provenAfter, ...update } = spec.update;
+  return {
+    ...spec,
+    resources: { ...resources, ...(memory !== DEFAULT_MEMORY_BYTES && { memory }) },
+    update: {
+      ...update,
+      ...(order !== 'start-first' && { order }),
+      provenAfter: provenAfter === OLD_PROVEN_AFTER_MS ? NEW_PROVEN_AFTER_MS : provenAfter,
+    },
+  };
+}

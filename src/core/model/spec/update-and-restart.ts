@@ -1,0 +1,52 @@
+/** The fields of a service that say what happens when it changes or fails. */
+import * as z from 'zod/mini';
+import { limits } from '../../base/limits/limits.ts';
+import { durationSchema } from './fields.ts';
+
+/** What happens to instances of a disconnected child, as in the `disconnect` block of Nomad. */
+export const disconnectSchema = z.strictObject({
+  /** The time after which the instances of a disconnected child count as lost. */
+  lostAfter: z.optional(durationSchema),
+  /** Whether a lost instance is replaced on another child. */
+  replace: z._default(z.boolean(), true),
+  /** A node stops the instance after this time without its parent. Without it, never. */
+  stopOnNodeAfter: z.optional(durationSchema),
+});
+
+const UPDATE_STRATEGIES = ['rolling', 'recreate', 'canary'] as const;
+
+export const updateSchema = z.strictObject({
+  /**
+   * `rolling` replaces one instance after the other. `recreate` stops all old instances first.
+   * `canary` starts one new instance and then waits for `tendril promote`.
+   */
+  strategy: z._default(z.enum(UPDATE_STRATEGIES), 'rolling'),
+  /**
+   * Whether the new instance starts before the old one stops, or after. Without it, start-first if
+   * there are resources for both, else stop-first. A fixed host port on a single node needs
+   * stop-first.
+   */
+  order: z.optional(z.enum(['start-first', 'stop-first'])),
+  /** The number of instances that are replaced at the same time. */
+  maxParallel: z._default(z.int().check(z.minimum(1), z.maximum(limits.replicas)), 1),
+  /**
+   * The first new instance of an update replaces an old one after it has been ready for this time
+   * (Nomad's `min_healthy_time`). So a program that crashes soon after its start replaces nothing.
+   * The following instances only have to become ready.
+   */
+  provenAfter: z._default(durationSchema, 10_000),
+  /**
+   * If a new instance is not ready for this time, the update has failed, and the service returns to
+   * the last version that worked (Nomad's `healthy_deadline` and `auto_revert`).
+   */
+  deadline: z._default(durationSchema, 300_000),
+});
+
+export const restartSchema = z.strictObject({
+  /** The pause before the second restart; the first has none. It doubles with each failure ... */
+  backoff: z._default(durationSchema, 1_000),
+  /** ... up to this limit, ... */
+  maxBackoff: z._default(durationSchema, 60_000),
+  /** ... and begins again after the instance has run for this time. */
+  resetAfter: z._default(durationSchema, 30_000),
+});

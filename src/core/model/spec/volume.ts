@@ -1,0 +1,127 @@
+/**
+ * Volumes: folders that a node keeps for a service. They outlive its instances
+ * (docs/how-to/volumes.md).
+ */
+
+import * as z from 'zod/mini';
+import { levelOf, NAME_HINT, NAME_PATTERN, splitLevel } from '../../base/ids.ts';
+import { maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { FULL_NAME_SOURCE } from '../../base/namespaces.ts';
+import { filePathSchema } from './fields.ts';
+import { hostFoldersOf, type SpecWithMounts } from './host-folders.ts';
+
+const volumeSchema = z.strictObject({
+  name: z.string().check(z.regex(NAME_PATTERN, `a name has ${NAME_HINT}`)),
+  /** Relative to the working folder of a process; absolute in a container. */
+  path: filePathSchema,
+  /** Only for containers. */
+  readOnly: z.optional(z.boolean()),
+});
+export const volumesSchema = z.array(volumeSchema).check(maxItems(limits.volumes));
+
+/** `db/data`, see `volumeOwner`. */
+export const VOLUME_PATTERN = new RegExp(`^${FULL_NAME_SOURCE}(?:\\.[1-9]\\d?)?/[a-z0-9-]{1,63}$`);
+
+/** Stands for the writable host folders of a service in the list of its volumes. */
+export const HOST_FOLDERS = 'host-folders';
+
+/** `volume`: such as `db/data`. */
+export function isHostFolders(volume: string): boolean {
+  return volume.endsWith(`/${HOST_FOLDERS}`);
+}
+
+/** The volume in which a node keeps the data in the `VOLUME`s of a service's image. */
+export const IMAGE_VOLUMES = 'image-volumes';
+
+/**
+ * Whether a node keeps the `VOLUME`s of the image, if it has any. Not for a self-organising
+ * service, whose instances have to move.
+ */
+export function keepsImageVolumes(spec: SpecWithMounts & { selfOrganising?: unknown }): boolean {
+  const runtimes = [spec, ...(spec.variants ?? [])].map(({ runtime }) => runtime);
+  return runtimes.includes('container') && spec.selfOrganising === undefined;
+}
+
+/** The volumes that a node may create for a spec. Host folders are not among them. */
+export function possibleVolumesOf(spec: SpecWithState): string[] {
+  const names = spec.volumes.map(({ name }) => name);
+  return keepsImageVolumes(spec) ? [...names, IMAGE_VOLUMES] : names;
+}
+
+interface SpecWithState extends SpecWithMounts {
+  readonly volumes: z.output<typeof volumesSchema>;
+}
+
+/**
+ * Whether instances keep data on their node, in a volume or a writable host folder. Such an
+ * instance stays on its node, and stops before its successor starts (ADR 0056).
+ */
+export function hasState(spec: SpecWithState): boolean {
+  return spec.volumes.length > 0 || writesHostFolder(spec);
+}
+
+function writesHostFolder(spec: SpecWithMounts): boolean {
+  return hostFoldersOf(spec).some(({ isWritable }) => isWritable);
+}
+
+/** The names under which `tendril get volumes` lists the state of a spec. */
+export function volumeNamesOf(spec: SpecWithState): string[] {
+  const names = spec.volumes.map(({ name }) => name);
+  return writesHostFolder(spec) ? [...names, HOST_FOLDERS] : names;
+}
+
+/** What keeps an instance on its node, for messages such as `n1 has its volumes`. */
+export function describeStateKind(spec: SpecWithState): string {
+  return spec.volumes.length === 0 && hostFoldersOf(spec).length > 0 ? 'host folders' : 'volumes';
+}
+
+interface SpecWithVolumes extends SpecWithState {
+  readonly selfOrganising?: unknown;
+  readonly update: { readonly order?: string | undefined; readonly strategy: string };
+}
+
+/** Two instances never have the same data, so the old one ends before the new one starts. */
+export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
+  const { runtime, selfOrganising, update, volumes } = spec;
+  const issues: z.core.$ZodRawIssue[] = [];
+  const refuse = (path: (string | number)[], message: string) =>
+    issues.push({ code: 'custom', input: spec, path, message });
+  if (!hasState(spec)) return issues;
+  const kind = describeStateKind(spec);
+  for (const [at, { name, path, readOnly }] of volumes.entries()) {
+    const isAbsolute = path.startsWith('/');
+    if (runtime === 'container' && !isAbsolute)
+      refuse(['volumes', at, 'path'], 'an absolute path in the container');
+    if (runtime !== 'container' && isAbsolute)
+      refuse(['volumes', at, 'path'], 'a path in the working folder, without "/" at its start');
+    if (runtime !== 'container' && readOnly)
+      refuse(['volumes', at, 'readOnly'], 'only containers have read-only volumes');
+    if (name === HOST_FOLDERS || name === IMAGE_VOLUMES)
+      refuse(['volumes', at, 'name'], 'is reserved; choose another name');
+    if (volumes.findIndex((other) => other.name === name || other.path === path) < at)
+      refuse(['volumes', at], 'another volume has the same name or path');
+  }
+  if (selfOrganising !== undefined)
+    refuse(['selfOrganising'], `its instances follow their users, but ${kind} stay on their node`);
+  if (update.order === 'start-first')
+    refuse(['update', 'order'], `with ${kind}, the old instance always stops first`);
+  if (update.strategy === 'canary')
+    refuse(['update', 'strategy'], `a canary runs beside the old instance, which has the ${kind}`);
+  return issues;
+}
+
+/**
+ * The owner of the volumes of an instance: its service, such as `db`. The service `db` of the
+ * parent is another one. It is called `db.1` here, and that of the grandparent `db.2`.
+ */
+export function volumeOwner(instance: string, service: string): string {
+  const level = levelOf(instance);
+  return level === 0 ? service : `${service}.${level}`;
+}
+
+/** The same owner as a child cluster calls it. */
+export function ownerInCluster(owner: string): string {
+  const { level, name } = splitLevel(owner);
+  return `${name}.${level + 1}`;
+}

@@ -1,0 +1,36 @@
+/** The request and the answer of `tendril rebalance`. */
+import * as z from 'zod/mini';
+import { limits } from '../../base/limits/limits.ts';
+import { fullNameSchema } from '../names.ts';
+
+export const DEFAULT_MAX_MOVES = 10;
+
+export const rebalanceRequestSchema = z.strictObject({
+  /** Without it: all services. */
+  service: z.optional(fullNameSchema),
+  maxMoves: z._default(
+    z.int().check(z.minimum(1), z.maximum(limits.rebalanceMoves)),
+    DEFAULT_MAX_MOVES,
+  ),
+});
+export type RebalanceRequest = z.output<typeof rebalanceRequestSchema>;
+
+const moveSchema = z.strictObject({
+  instance: z.string(),
+  service: z.string(),
+  from: z.string(),
+  to: z.string(),
+  /** What `to` is. */
+  kind: z.enum(['node', 'cluster']),
+  reason: z.string(),
+});
+export type RebalanceMove = z.output<typeof moveSchema>;
+
+export const rebalancePlanSchema = z.strictObject({
+  moves: z.array(moveSchema),
+  /** The services that were not considered. A reason completes a sentence after the name. */
+  skipped: z.array(z.strictObject({ service: z.string(), reason: z.string() })),
+  /** `budget`: further moves would help. `effort`: the search has stopped at its limit. */
+  end: z.enum(['balanced', 'budget', 'effort']),
+});
+export type RebalancePlan = z.output<typeof rebalancePlanSchema>;

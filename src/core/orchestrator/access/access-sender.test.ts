@@ -1,0 +1,147 @@
+/** Users and role bindings on their way down a tree of three levels. */
+import { beforeEach, expect, test } from 'vitest';
+import { must } from '../../base/assert.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { withFeatures } from '../../model/features.ts';
+import {
+  type DesiredMessage,
+  desiredSchema,
+  encodeMessage,
+} from '../../model/messages/messages.ts';
+import { encodeCommand } from '../state/commands.ts';
+import { OrchestratorState } from '../state/state.ts';
+import { putBinding, putRole, putToken, putUser, remove } from '../testing/access.ts';
+import { TestOrchestrator } from '../testing/site.ts';
+import { accessIndexOf } from './access-state.ts';
+
+let root: TestOrchestrator;
+let region: TestOrchestrator;
+let munich: TestOrchestrator;
+let sessions = 0;
+
+/** Begins a session. Returns a function that delivers the parent's messages about users. */
+function connect(parent: TestOrchestrator, name: string, child: TestOrchestrator) {
+  const session = `s${++sessions}`;
+  child.step({ type: 'uplinkOpened', session });
+  const message = must(child.saidToParent.at(-1), 'a hello');
+  parent.step({ type: 'childMessageReceived', child: name, message });
+  let delivered = 0;
+  return (): DesiredMessage[] => {
+    const all = parent.saidToChildren.filter((sent) => sent.session === session && sent.access);
+    const fresh = all.slice(delivered);
+    delivered = all.length;
+    for (const sent of fresh) {
+      const parsed = desiredSchema.parse(JSON.parse(encodeMessage(sent)));
+      child.step({ type: 'uplinkMessageReceived', message: parsed });
+    }
+    return fresh;
+  };
+}
+
+const principalAt = ({ core }: TestOrchestrator, name: string, level: number) =>
+  accessIndexOf(core.state).principalOf({ name, level });
+const tokensAt = ({ core }: TestOrchestrator) => [...accessIndexOf(core.state).tokens.keys()];
+
+beforeEach(() => {
+  [root, region, munich] = [new TestOrchestrator(), new TestOrchestrator(), new TestOrchestrator()];
+  root.cluster('region', ['a']);
+  root.cluster('other', ['b']);
+  region.cluster('munich', ['c']);
+  for (const name of ['alice', 'bob']) {
+    root.request(putUser(name));
+    root.request(putToken(name, 'user', name));
+  }
+  root.request(putBinding('alice', 'developer', { users: ['alice'] }));
+});
+
+test('they reach each level, stay in its snapshot, and a revocation follows', () => {
+  root.request(putToken('old', 'admin'));
+  const links = [connect(root, 'region', region), connect(region, 'munich', munich)];
+  for (const deliver of links) deliver();
+  const { state } = munich.core;
+  const restored = OrchestratorState.fromJSON(JSON.parse(JSON.stringify(state)), state.hash);
+  expect([...accessIndexOf(restored).tokens.keys()]).toEqual(['alice']);
+  expect(principalAt(munich, 'alice', 2).grants).toMatchObject([{ namespaces: null, level: 2 }]);
+
+  root.request({ type: 'revokeToken', id: 'alice' });
+  for (const deliver of links)
+    expect(deliver()).toMatchObject([{ access: { all: false, set: [{ name: 'alice' }] } }]);
+  expect(tokensAt(munich)).toEqual([]);
+});
+
+test('a cluster gets all users again only if it has missed a change', () => {
+  connect(root, 'region', region)();
+  const deliver = connect(root, 'region', region);
+  root.request(putUser('unbound'));
+  root.pass(1_000);
+  expect(deliver()).toEqual([]);
+
+  root.request(remove('User', 'alice')); // lost with the link
+  expect(tokensAt(region)).toEqual(['alice']);
+  connect(root, 'region', region)();
+  expect(region.core.state.access.inherited).toEqual([]);
+});
+
+test('an entry that commits after the next hello ends that session', () => {
+  connect(root, 'region', region);
+  const command = { type: 'parentAccess', session: 'old', all: true, set: [], unset: [] } as const;
+  const data = encodeCommand({ atMs: 0, command: { ...command, set: [], unset: [] } });
+  const input = { type: 'entryCommitted', index: 99, data, proposal: undefined } as const;
+  expect(region.core.step(region.nowMs, input)).toContainEqual(
+    expect.objectContaining({ type: 'restartUplink' }),
+  );
+});
+
+test('AC5, AC6: a binding to a cluster holds there, and only leads through the levels above', () => {
+  root.request(putBinding('bob', 'operator', { users: ['bob'], clusters: ['region/munich'] }));
+  const other = new TestOrchestrator();
+  connect(root, 'other', other)();
+  connect(root, 'region', region)();
+  connect(region, 'munich', munich)();
+  expect(principalAt(root, 'bob', 0)).toMatchObject({ grants: [], clusters: ['region'] });
+  expect(principalAt(region, 'bob', 1)).toMatchObject({ grants: [], clusters: ['munich'] });
+  expect(principalAt(munich, 'bob', 2).grants).toHaveLength(1);
+  expect(JSON.stringify(other.core.state)).not.toContain('bob');
+});
+
+test("AC4: a site's own user and role of the same name are other ones", () => {
+  root.request(putRole('own', ['logs.read']));
+  root.request(putBinding('alice', 'own', { users: ['alice'] }));
+  region.request(putUser('alice'));
+  region.request(putRole('own', ['secrets.read']));
+  region.request(putBinding('alice', 'own', { users: ['alice'] }));
+  connect(root, 'region', region)();
+  expect(principalAt(region, 'alice', 0).grants).toMatchObject([{ permissions: ['secrets.read'] }]);
+  expect(principalAt(region, 'alice', 1).grants).toMatchObject([{ permissions: ['logs.read'] }]);
+});
+
+test('nodes and clusters of older releases get none', () => {
+  root.saidToChildren.length = 0;
+  root.node('n1');
+  root.software = withFeatures('test', ['configs', 'tasks', 'operations', 'runtimes']);
+  root.cluster('older', ['d']);
+  root.request(putToken('second', 'user', 'alice'));
+  const receivers = root.saidToChildren
+    .filter(({ access }) => access)
+    .map(({ session }) => session);
+  expect(receivers.map((session) => session.split('-')[0])).toEqual(['region', 'other']);
+});
+
+test('a removed cluster loses them', () => {
+  const deliver = connect(root, 'region', region);
+  root.request({ type: 'removeChild', child: 'region' });
+  expect(deliver()).toHaveLength(2);
+  expect(tokensAt(region)).toEqual([]);
+});
+
+test('many of them come in several messages', () => {
+  const groups = Array.from({ length: limits.bindingNames }, (_, number) =>
+    String(number).padEnd(limits.bindingNameLength, 'g'),
+  );
+  for (let number = 0; number < 45; number++)
+    root.request(putBinding(`b${number}`, 'viewer', { groups }));
+  const lengths = connect(root, 'region', region)().map((sent) => encodeMessage(sent).length);
+  expect(lengths).toHaveLength(2);
+  expect(Math.max(...lengths)).toBeLessThan(limits.desiredBatchLength + 1_000);
+  expect(region.core.state.access.inherited).toHaveLength(47);
+});

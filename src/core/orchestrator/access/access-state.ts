@@ -1,0 +1,60 @@
+/** Reads users, roles and role bindings from the replicated state. */
+import type { AccessIndex } from '../../access/access-index.ts';
+import { BUILT_IN_ROLES, type Permission } from '../../access/permissions.ts';
+import type { RoleSpec } from '../../kinds/role/schema.ts';
+import type { RoleBindingSpec } from '../../kinds/role-binding/schema.ts';
+import type { AccessEntry, BindingEntry, UserEntry } from '../../model/access.ts';
+import type { ResourceRecord } from '../state/records.ts';
+import type { OrchestratorState } from '../state/state.ts';
+
+type BindingRecord = ResourceRecord & { readonly spec: RoleBindingSpec };
+
+const BUILT_IN = new Map<string, readonly Permission[]>(Object.entries(BUILT_IN_ROLES));
+
+export function accessIndexOf(state: OrchestratorState): AccessIndex {
+  return state.access.index(() => ownEntriesOf(state));
+}
+
+export function bindingsIn(state: OrchestratorState): BindingRecord[] {
+  // Parsed when they were applied.
+  return state.resourcesOf('RoleBinding') as BindingRecord[];
+}
+
+/** Null if there is no such role. */
+export function permissionsOfRole(
+  state: OrchestratorState,
+  role: string,
+): readonly Permission[] | null {
+  const declared = state.resource('Role', role)?.spec as RoleSpec | undefined;
+  return BUILT_IN.get(role) ?? declared?.permissions ?? null;
+}
+
+export function bindingEntryOf(
+  state: OrchestratorState,
+  name: string,
+  { clusters, groups, namespaces, role, users }: RoleBindingSpec,
+): BindingEntry {
+  const permissions = [...(permissionsOfRole(state, role) ?? [])];
+  return {
+    type: 'binding',
+    level: 0,
+    name,
+    role,
+    permissions,
+    users,
+    groups,
+    namespaces,
+    clusters,
+  };
+}
+
+/** Tokens without a user are not among them, so they never reach a cluster. */
+function ownEntriesOf(state: OrchestratorState): AccessEntry[] {
+  const users = new Map<string | undefined, UserEntry>();
+  for (const { name } of state.resourcesOf('User'))
+    users.set(name, { type: 'user', level: 0, name, tokens: [] });
+  for (const { createdAtMs, expiresAtMs, id, siteKey, user } of state.tokens.values())
+    users.get(user)?.tokens.push({ id, ...(siteKey && { siteKey }), createdAtMs, expiresAtMs });
+  const bindings = bindingsIn(state).map(({ name, spec }) => bindingEntryOf(state, name, spec));
+  return [...users.values(), ...bindings];
+}

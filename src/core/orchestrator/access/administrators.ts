@@ -1,0 +1,43 @@
+/**
+ * Keeps the owners of a root from locking themselves out. An administrator has a valid token with
+ * the role `admin`, or is a user with a valid token and that role everywhere. Groups do not count,
+ * because their members are not known here. A cluster has the administrators of its parent.
+ *
+ *  AC7. No request removes the last administrator of a root.
+ */
+import type { RoleBindingSpec } from '../../kinds/role-binding/schema.ts';
+import { hasExpired } from '../../model/token.ts';
+import { refuseRequest } from '../state/request-handler.ts';
+import type { OrchestratorState } from '../state/state.ts';
+import { bindingsIn } from './access-state.ts';
+
+/** What a request would remove, by name or id. */
+interface Removal {
+  readonly user?: string;
+  readonly token?: string;
+  readonly binding?: string;
+  /** The new spec of that binding. */
+  readonly replacement?: RoleBindingSpec;
+}
+
+/** Null: the request may go on. */
+export function refuseLastAdministrator(state: OrchestratorState, removal: Removal, nowMs: number) {
+  if (state.upstream !== null || hasAdministrator(state, removal, nowMs)) return null;
+  return hasAdministrator(state, {}, nowMs) ? refuseRequest('last_administrator', '') : null;
+}
+
+function hasAdministrator(state: OrchestratorState, removal: Removal, nowMs: number): boolean {
+  const kept = bindingsIn(state).flatMap(({ name, spec }) =>
+    name === removal.binding ? (removal.replacement ?? []) : spec,
+  );
+  const administrators = new Set(
+    kept.flatMap(({ clusters, namespaces, role, users }) =>
+      role === 'admin' && namespaces.length + clusters.length === 0 ? users : [],
+    ),
+  );
+  return [...state.tokens.values()].some((token) => {
+    if (token.id === removal.token || hasExpired(token, nowMs)) return false;
+    if (token.user === undefined) return token.role === 'admin';
+    return token.user !== removal.user && administrators.has(token.user);
+  });
+}

@@ -1,0 +1,124 @@
+/** HA2 and HA3: the requests with which a developer could get access to machines. */
+import { expect, test } from 'vitest';
+import { declaredTaskSchema, taskSpecSchema, workOf } from '../../../features/tasks/core/task.ts';
+import { BUILT_IN_ROLES, type Permission } from '../../access/permissions.ts';
+import type { Principal } from '../../access/principal.ts';
+import type { HostAllowance } from '../../model/host-allowance.ts';
+import type { ClientRequest } from '../../model/requests.ts';
+import { serviceSpecSchema } from '../../model/spec/service.ts';
+import { TestOrchestrator } from '../testing/site.ts';
+import { refuseEntry, refuseHostAccess } from './host-requests.ts';
+
+const PLAIN = { runtime: 'process', command: ['run'] };
+const AS_PI = { ...PLAIN, user: 'pi' };
+const ALLOW = { users: ['pi'], actions: true };
+
+function developer(more: readonly Permission[] = [], namespace = 'shop'): Principal {
+  const permissions = [...BUILT_IN_ROLES.developer, ...more];
+  return { name: 'ada', grants: [{ permissions, namespaces: [namespace], level: 0 }] };
+}
+
+const resource = (kind: string, name: string, spec: unknown): ClientRequest => ({
+  ...{ type: 'applyResource', labels: {} },
+  ...{ kind, name, spec },
+});
+const allow = (allowance: HostAllowance, name = 'shop') =>
+  resource('Namespace', name, { allow: allowance });
+const task = (name: string, spec: object) => resource('Task', name, declaredTaskSchema.parse(spec));
+const service = (name: string, spec: object): ClientRequest => ({
+  ...{ type: 'applyService', name, labels: {} },
+  spec: serviceSpecSchema.parse(spec),
+});
+const run = (name: string, spec?: object): ClientRequest => ({
+  type: 'submitRuns',
+  works: spec ? [workOf(taskSpecSchema.parse(spec))] : [],
+  runs: [{ id: 'shop_run-1', name, work: spec && 0 }],
+});
+
+/** An administrator has declared programs that run as `pi`. `was.shop` did so in version 1. */
+function startShop(): TestOrchestrator {
+  const site = new TestOrchestrator();
+  site.node('n1');
+  for (const request of [
+    allow({}),
+    resource('Config', 'gpio.shop', { data: {} }),
+    resource('Config', 'flash.shop', { data: {} }),
+    service('gpio.shop', { ...AS_PI, configs: [{ name: 'gpio.shop' }] }),
+    service('was.shop', AS_PI),
+    service('was.shop', PLAIN),
+    task('build.shop', PLAIN),
+    task('test.shop', { ...PLAIN, after: ['build.shop'] }),
+    task('flash.shop', { ...AS_PI, after: ['test.shop'], configs: [{ name: 'flash.shop' }] }),
+  ])
+    expect(site.request(request)).toMatchObject({ ok: true });
+  return site;
+}
+
+const WITH_ACCESS: Record<string, ClientRequest> = {
+  'a service': service('new.shop', AS_PI),
+  'more replicas': { type: 'scaleService', name: 'gpio.shop', replicas: 2 },
+  'a restart': { type: 'restartService', name: 'gpio.shop' },
+  'a promotion': { type: 'promoteService', name: 'gpio.shop' },
+  'a rollback': { type: 'rollbackService', name: 'was.shop', to: 1 },
+  'a rollback by one': { type: 'rollbackService', name: 'was.shop' },
+  'a migration': { type: 'migrateInstance', instance: 'shop_gpio-1' },
+  'a config of a service': resource('Config', 'gpio.shop', { data: { LD_PRELOAD: 'x' } }),
+  'a config of a task': resource('Config', 'flash.shop', { data: { LD_PRELOAD: 'x' } }),
+  'a config for nodes': resource('Config', 'motd.shop', { data: {}, nodes: { select: '' } }),
+  'a secret for nodes': resource('Secret', 'key.shop', { data: {}, nodes: { select: '' } }),
+  'a task': task('new.shop', AS_PI),
+  'a task before another': task('build.shop', { ...PLAIN, schedule: { cron: '* * * * *' } }),
+  'a run of a task': run('flash.shop'),
+  'a run before a task': run('build.shop'),
+  'a run with a program': run('new.shop', AS_PI),
+  'a run on each node': run('new.shop', { ...PLAIN, parallel: 'per-node' }),
+  'an allowance': allow(ALLOW),
+};
+
+test.for(Object.entries(WITH_ACCESS))(
+  'HA2: %s needs a permission or an allowance',
+  ([, request]) => {
+    const site = startShop();
+    const refusalFor = (sender: Principal) => refuseHostAccess(site.core.state, sender, request);
+    const permissions = ['host.user', 'host.actions'] as const;
+    site.request(allow(ALLOW, 'lab'));
+    expect(refusalFor(developer())).toMatchObject({ code: 'forbidden' });
+    expect(refusalFor(developer(permissions, 'lab'))).toMatchObject({ code: 'forbidden' });
+    expect(refusalFor(developer(permissions))).toBeNull();
+    site.request(allow(ALLOW));
+    expect(refusalFor(developer())).toBeNull();
+  },
+);
+
+test('HA3: a developer can stop, replace and delete such programs', () => {
+  const { state } = startShop().core;
+  for (const request of [
+    { type: 'scaleService', name: 'gpio.shop', replicas: 0 },
+    { type: 'deleteService', name: 'gpio.shop' },
+    { type: 'deleteResource', kind: 'Task', name: 'flash.shop' },
+    service('gpio.shop', PLAIN),
+    resource('Config', 'unused.shop', { data: {} }),
+  ] as const)
+    expect(refuseHostAccess(state, developer(), request)).toBeNull();
+});
+
+test('HA2: entering an instance needs the access of that instance', () => {
+  const site = startShop();
+  const enter = (id: string) => refuseEntry(site.core.state, developer(), id);
+  expect(enter('shop_gpio-1')).toEqual({
+    code: 'forbidden',
+    what: 'instance shop_gpio-1 has access to machines that ada may not use',
+    details: [
+      { field: '', message: 'the user pi needs host.user, or allow.users in the namespace' },
+    ],
+  });
+  site.request(allow(ALLOW));
+  expect(enter('shop_gpio-1')).toBeNull();
+  site.fromParent({
+    id: 'shop_gpio-7',
+    service: 'gpio.shop',
+    spec: serviceSpecSchema.parse(AS_PI),
+  });
+  const [copy] = site.core.state.instancesOf('parent:shop_gpio-7');
+  expect(enter(copy?.id ?? '')).toMatchObject({ code: 'forbidden' });
+});

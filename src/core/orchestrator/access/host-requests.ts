@@ -1,0 +1,202 @@
+/**
+ * Decides who may use access to machines (ADR 0044).
+ *
+ *  HA2. A request starts, changes or enters a program only if its namespace allows all host access
+ *       of that program, or if the sender has the permissions for the rest.
+ *  HA3. Stopping and deleting need no such permission. A smaller allowance stops no program.
+ */
+
+import { type DeclaredTask, workOf } from '../../../features/tasks/core/task.ts';
+import { resourcesUsedBy } from '../../../services/reconcile/core/contents.ts';
+import { rollbackTarget, specOf } from '../../../services/rollouts/core/versions.ts';
+import {
+  beyondAllowance,
+  describeHostAccess,
+  HOST_PERMISSIONS,
+  type HostAccess,
+  hostAccessIn,
+  hostAccessOf,
+  hostAccessOfTask,
+  NODE_ACTION,
+} from '../../access/host-access.ts';
+import { isAllowed, type Principal, type Scope } from '../../access/principal.ts';
+import { scopeOfInstance, scopeOfName, scopeOfRun } from '../../access/scopes.ts';
+import { must } from '../../base/assert.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { usersOf } from '../../kinds/config/rules.ts';
+import type { ConfigSpec } from '../../kinds/config/schema.ts';
+import type { NamespaceSpec } from '../../kinds/namespace/schema.ts';
+import type { HostAllowance } from '../../model/host-allowance.ts';
+import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
+import type { ServiceSpec } from '../../model/spec/service.ts';
+import type { ServiceRecord } from '../state/records.ts';
+import type { RequestOf } from '../state/request-handler.ts';
+import type { OrchestratorState } from '../state/state.ts';
+
+/** A program that a request starts, changes or enters. */
+interface HostUser {
+  /** Such as `service web.shop`. */
+  readonly subject: string;
+  readonly scope: Scope;
+  readonly access: readonly HostAccess[];
+}
+
+/** Null: the request may go on. */
+export function refuseHostAccess(
+  state: OrchestratorState,
+  principal: Principal,
+  request: ClientRequest,
+): RequestRefusal | null {
+  const permissions = Object.values(HOST_PERMISSIONS);
+  if (permissions.every((permission) => isAllowed(principal, permission))) return null;
+  return refuseUsers(state, principal, hostUsersOf(state, request));
+}
+
+/** The same for a command in an instance, or a copy of files to or from it. */
+export function refuseEntry(
+  state: OrchestratorState,
+  principal: Principal,
+  instance: string,
+): RequestRefusal | null {
+  return refuseUsers(state, principal, ofInstance(state, instance));
+}
+
+function refuseUsers(
+  state: OrchestratorState,
+  principal: Principal,
+  users: readonly HostUser[],
+): RequestRefusal | null {
+  for (const { access, scope, subject } of users) {
+    const lacking = beyondAllowance(access, allowanceOf(state, scope)).filter(
+      ({ kind }) => !isAllowed(principal, HOST_PERMISSIONS[kind], scope),
+    );
+    if (lacking.length === 0) continue;
+    const details = lacking.slice(0, limits.errorDetails).map((one) => ({
+      field: '',
+      message: `${describeHostAccess(one)} needs ${HOST_PERMISSIONS[one.kind]}, or allow.${one.kind} in the namespace`,
+    }));
+    const what = `${subject} has access to machines that ${principal.name} may not use`;
+    return { code: 'forbidden', what, details };
+  }
+  return null;
+}
+
+/** Only the parent knows the allowance of its namespaces. */
+function allowanceOf(state: OrchestratorState, { level, namespace }: Scope): HostAllowance {
+  const spec = state.resource('Namespace', namespace)?.spec as NamespaceSpec | undefined;
+  return (level === 0 && spec?.allow) || {};
+}
+
+function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly HostUser[] {
+  switch (request.type) {
+    case 'applyService':
+      return [ofSpec(request.name, request.spec)];
+    case 'scaleService':
+    case 'restartService':
+    case 'promoteService':
+    case 'rollbackService': {
+      const service = state.services.get(request.name);
+      return service ? ofRelease(service, request) : [];
+    }
+    case 'migrateInstance':
+      return ofInstance(state, request.instance);
+    case 'applyResource':
+      return ofResource(state, request);
+    case 'submitRuns':
+      return ofRuns(state, request);
+    default:
+      return [];
+  }
+}
+
+function ofSpec(service: string, spec: ServiceSpec): HostUser {
+  return { subject: `service ${service}`, scope: scopeOfName(service), access: hostAccessOf(spec) };
+}
+
+function ofService({ generation, key, specs }: ServiceRecord): HostUser {
+  return ofSpec(key, must(specs.get(generation), 'present spec'));
+}
+
+function ofRelease(
+  service: ServiceRecord,
+  request: RequestOf<'scaleService' | 'restartService' | 'promoteService' | 'rollbackService'>,
+): HostUser[] {
+  if (request.type === 'scaleService' && request.replicas <= service.replicas) return []; // HA3
+  if (request.type !== 'rollbackService') return [ofService(service)];
+  const version = rollbackTarget(service, request.to);
+  return version ? [ofSpec(service.key, specOf(service, version))] : [];
+}
+
+/** An instance may still run an earlier version. */
+function ofInstance(state: OrchestratorState, id: string): HostUser[] {
+  const instance = state.instances.get(id);
+  if (!instance) return [];
+  const access = hostAccessOf(state.specOf(instance));
+  return [{ subject: `instance ${id}`, scope: scopeOfInstance(id), access }];
+}
+
+/** The spec was parsed with the schema of its kind. */
+function ofResource(
+  state: OrchestratorState,
+  { kind, name, spec }: RequestOf<'applyResource'>,
+): HostUser[] {
+  const subject = `${kind.toLowerCase()} ${name}`;
+  switch (kind) {
+    case 'Namespace': {
+      const access = hostAccessIn((spec as NamespaceSpec).allow ?? {});
+      return [{ subject, scope: { namespace: name, level: 0 }, access }];
+    }
+    case 'Task':
+      return [ofTask(name, spec as DeclaredTask), ...ofTasks(state, followersOf(state, [name]))];
+    case 'Config':
+    case 'Secret':
+    case 'Artifact': {
+      const access = (spec as Partial<ConfigSpec>).nodes ? [NODE_ACTION] : [];
+      const own = { subject, scope: scopeOfName(name), access };
+      return [own, ...ofReaders(state, `${kind}/${name}`)];
+    }
+    default:
+      return [];
+  }
+}
+
+/** A variable or a file can make a program do anything. */
+function ofReaders(state: OrchestratorState, resource: string): HostUser[] {
+  const tasks = state
+    .resourcesOf('Task')
+    .filter(({ spec }) => resourcesUsedBy(spec as DeclaredTask).includes(resource))
+    .map(({ name }) => name);
+  return [...usersOf(state, resource).map(ofService), ...ofTasks(state, tasks)];
+}
+
+function ofRuns(state: OrchestratorState, { runs, works }: RequestOf<'submitRuns'>): HostUser[] {
+  const accessOfWorks = works.map(hostAccessOfTask);
+  const adHoc = runs.flatMap(({ id, work }) => {
+    const access = work === undefined ? [] : (accessOfWorks[work] ?? []);
+    return access.length === 0 ? [] : { subject: `run ${id}`, scope: scopeOfRun(id), access };
+  });
+  const names = new Set(runs.flatMap(({ name, work }) => (work === undefined ? name : [])));
+  return [...adHoc, ...ofTasks(state, [...names, ...followersOf(state, [...names])])];
+}
+
+function ofTask(name: string, spec: DeclaredTask): HostUser {
+  const access = hostAccessOfTask(workOf(spec));
+  return { subject: `task ${name}`, scope: scopeOfName(name), access };
+}
+
+function ofTasks(state: OrchestratorState, names: readonly string[]): HostUser[] {
+  return names.flatMap((name) => {
+    const record = state.resource('Task', name);
+    return record ? ofTask(name, record.spec as DeclaredTask) : [];
+  });
+}
+
+/** The tasks that start by `after` when these succeed, directly or not. */
+function followersOf(state: OrchestratorState, names: readonly string[]): string[] {
+  const reached = new Set(names);
+  const tasks = state.resourcesOf('Task');
+  for (const task of reached)
+    for (const { name, spec } of tasks)
+      if ((spec as DeclaredTask).after.includes(task)) reached.add(name);
+  return [...reached].slice(names.length);
+}

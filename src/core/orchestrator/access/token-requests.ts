@@ -1,0 +1,73 @@
+/** Creates and revokes tokens, of machines and of users. */
+import { limits } from '../../base/limits/limits.ts';
+import { ok } from '../../base/result.ts';
+import type { TokenRecord } from '../../model/messages/membership.ts';
+import { hasExpired } from '../../model/token.ts';
+import type { Changes } from '../state/changes.ts';
+import { type RequestHandler, refuseRequest } from '../state/request-handler.ts';
+import type { OrchestratorState } from '../state/state.ts';
+import { refuseLastAdministrator } from './administrators.ts';
+
+export const createToken: RequestHandler<'createToken'> = (state, request, changes, atMs) => {
+  const { id, secretHash, siteKey, role, expiresAtMs, user, uses } = request;
+  if (state.tokens.has(id)) return refuseRequest('conflict', `token ${id}`);
+  if (user !== undefined && !state.resource('User', user))
+    return refuseRequest('not_found', `user ${user}`);
+  // Each user has a limit, so that users cannot keep machines from joining.
+  const max = user === undefined ? limits.tokens : limits.tokensPerUser;
+  if (tokensOf(state, user).length >= max) dropDeadToken(state, user, atMs);
+  if (tokensOf(state, user).length >= max)
+    return refuseRequest('limit_reached', `${max} tokens${user ? ` of user ${user}` : ''}`);
+  const token = { id, secretHash, role, createdAtMs: atMs, expiresAtMs, usesLeft: uses };
+  state.tokens.set(id, user === undefined ? token : { ...token, user, siteKey });
+  noteChange(state, user, `has the new token ${id}`, changes);
+  return ok({ effect: 'created', name: id });
+};
+
+export const revokeToken: RequestHandler<'revokeToken'> = (state, { id }, changes, atMs) => {
+  const token = state.tokens.get(id);
+  if (!token) return refuseRequest('not_found', `token ${id}`);
+  // Releases without users have applied each such entry, and a replay must have the same result.
+  // Without users, only the check before the proposal applies
+  // (src/drivers/orchestrator/request-checker.ts).
+  const hasUsers = state.resourcesOf('User').length > 0;
+  const refusal = hasUsers ? refuseLastAdministrator(state, { token: id }, atMs) : null;
+  if (refusal) return refusal;
+  state.tokens.delete(id);
+  noteChange(state, token.user, `no longer has token ${id}`, changes);
+  return ok({ effect: 'deleted', name: id });
+};
+
+export function validTokensOf(state: OrchestratorState, user: string, nowMs: number) {
+  return tokensOf(state, user).filter((token) => !hasExpired(token, nowMs));
+}
+
+function tokensOf(state: OrchestratorState, user: string | undefined): TokenRecord[] {
+  return [...state.tokens.values()].filter((token) => token.user === user);
+}
+
+function noteChange(
+  state: OrchestratorState,
+  user: string | undefined,
+  message: string,
+  changes: Changes,
+): void {
+  if (user === undefined) return;
+  state.access.changed();
+  changes.changedResources.add(`User/${user}`);
+  changes.event(`user/${user}`, message);
+}
+
+/**
+ * Makes room for one token. Dead tokens stay while there is room: an expired one is valid again if
+ * the clock was ahead, and a child that has lost the response repeats its request with a used-up
+ * one (A3).
+ */
+function dropDeadToken(state: OrchestratorState, user: string | undefined, atMs: number): void {
+  const endOf = ({ createdAtMs, expiresAtMs, usesLeft }: TokenRecord) =>
+    usesLeft === 0 ? createdAtMs : (expiresAtMs ?? 0);
+  const [first] = tokensOf(state, user)
+    .filter((token) => hasExpired(token, atMs) || token.usesLeft === 0)
+    .sort((a, b) => endOf(a) - endOf(b));
+  if (first) state.tokens.delete(first.id);
+}

@@ -1,0 +1,215 @@
+/**
+ * Decides who may join. `apply` makes the decision, so if two requests use the last use of a token
+ * or the same name, the first one in the log wins. The same checks run before the proposal, so that
+ * guesses of strangers never reach the disk.
+ *
+ * Invariants:
+ *  A1. The use of a token and the record of the new child are stored together or not at all.
+ *  A2. A name belongs to one key until the child is removed.
+ *  A3. The same key with the same token gets the same answer again, and uses nothing up. The first
+ *      answer may have been lost.
+ *  A6. A member of the cluster's own formation joins without a token, with the key that the
+ *      formation names (ADR 0025).
+ */
+
+import type { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
+import { ok, type Result, refused } from '../../base/result.ts';
+import type { ErrorCode } from '../../model/errors.ts';
+import type { ChildKind, ChildRecord, TokenRecord } from '../../model/messages/membership.ts';
+import { hasExpired, type TokenRole } from '../../model/token.ts';
+import type { ReplicaRecord, ReplicaRole } from '../../model/views/replicas.ts';
+
+/** The clocks of two machines may differ by this much. Certificates are valid this much earlier. */
+export const CLOCK_SKEW_MAX_MS = 5 * 60_000;
+
+export interface AdmissionRequest {
+  readonly tokenId: string;
+  /** The sha256 of the token's secret, in hex. The secret itself is never stored. */
+  readonly secretHash: string;
+  readonly name: string;
+  readonly kind: ChildKind;
+  readonly publicKeyFingerprint: string;
+  readonly nowMs: number;
+}
+
+/** The new records of the token and the child. */
+export interface AdmissionResult {
+  readonly token: TokenRecord;
+  readonly child: ChildRecord;
+}
+
+export type TokenRefusal = Extract<ErrorCode, 'token_unknown' | 'token_expired'>;
+export type AdmissionRefusal =
+  | TokenRefusal
+  | Extract<ErrorCode, 'token_used_up' | 'wrong_role' | 'name_taken'>;
+
+const ROLES_OF_KIND: Readonly<Record<ChildKind, readonly TokenRole[]>> = {
+  node: ['worker', 'free'],
+  cluster: ['cluster'],
+};
+
+/**
+ * A wrong secret gets the same answer as an unknown id. Otherwise a stranger could find out which
+ * ids exist.
+ */
+export function checkToken<T extends Pick<TokenRecord, 'secretHash' | 'expiresAtMs'>>(
+  token: T | undefined,
+  secretHash: string,
+  nowMs: number,
+): Result<T, TokenRefusal> {
+  if (token === undefined || !sameHash(token.secretHash, secretHash))
+    return refused('token_unknown');
+  if (hasExpired(token, nowMs)) return refused('token_expired');
+  return ok(token);
+}
+
+/** The id of the token in requests of members that need none (A6). */
+export const NO_TOKEN = '';
+
+/** The token for these checks. A member of the formation has one that is nowhere stored. */
+export function findToken(
+  {
+    formations,
+    tokens,
+  }: { readonly formations: Pick<Formations, 'own'>; readonly tokens: TokenRecords },
+  { name, tokenId }: Pick<AdmissionRequest, 'name' | 'tokenId'>,
+): TokenRecord | undefined {
+  if (tokenId !== NO_TOKEN) return tokens.get(tokenId);
+  const member = formations.own?.members.find((one) => one.name === name);
+  if (!member) return undefined;
+  const { isVoter, publicKeyFingerprint } = member;
+  return {
+    ...{ id: NO_TOKEN, secretHash: '', role: isVoter ? 'voter' : 'worker', publicKeyFingerprint },
+    ...{ createdAtMs: 0, expiresAtMs: null, usesLeft: null },
+  };
+}
+
+/** Notes the use of a token. */
+export function storeToken(
+  { tokens }: { readonly tokens: Map<string, TokenRecord> },
+  token: TokenRecord,
+): void {
+  if (token.id !== NO_TOKEN) tokens.set(token.id, token);
+}
+
+type TokenRecords = Pick<ReadonlyMap<string, TokenRecord>, 'get'>;
+
+function mayUse(token: TokenRecord, publicKeyFingerprint: string): boolean {
+  return (token.publicKeyFingerprint ?? publicKeyFingerprint) === publicKeyFingerprint;
+}
+
+/** `child`: the record that has the name now, if any. */
+export function admit(
+  request: AdmissionRequest,
+  token: TokenRecord | undefined,
+  child: ChildRecord | undefined,
+): Result<AdmissionResult, AdmissionRefusal> {
+  const checked = checkToken(token, request.secretHash, request.nowMs);
+  if (!checked.ok) return checked;
+  const valid = checked.value;
+  if (!mayUse(valid, request.publicKeyFingerprint)) return refused('token_unknown');
+  const sameChild =
+    child?.kind === request.kind && child.publicKeyFingerprint === request.publicKeyFingerprint;
+  if (child !== undefined && sameChild && child.joinedWith === valid.id)
+    return ok({ token: valid, child });
+  if (valid.usesLeft === 0) return refused('token_used_up');
+  if (!ROLES_OF_KIND[request.kind].includes(valid.role)) return refused('wrong_role');
+  if (child !== undefined && !sameChild) return refused('name_taken');
+  return ok({
+    token: { ...valid, usesLeft: valid.usesLeft === null ? null : valid.usesLeft - 1 },
+    child: {
+      name: request.name,
+      kind: request.kind,
+      publicKeyFingerprint: request.publicKeyFingerprint,
+      joinedAtMs: child?.joinedAtMs ?? request.nowMs,
+      joinedWith: valid.id,
+      ...(valid.role === 'free' ? { isFree: true } : {}),
+    },
+  });
+}
+
+export interface ReplicaAdmissionRequest {
+  readonly tokenId: string;
+  readonly secretHash: string;
+  readonly id: string;
+  readonly name: string;
+  readonly url: string;
+  readonly role: ReplicaRole;
+  readonly publicKeyFingerprint: string;
+  readonly nowMs: number;
+}
+
+export interface ReplicaAdmission {
+  readonly token: TokenRecord;
+  readonly replica: ReplicaRecord;
+  /** The node in the process of the replica. */
+  readonly child: ChildRecord;
+}
+
+/**
+ * `replica` and `child`: the records that have the id or the name now, if any. A token for voters
+ * also admits learners.
+ */
+export function admitReplica(
+  request: ReplicaAdmissionRequest,
+  known: {
+    readonly token: TokenRecord | undefined;
+    readonly replica: ReplicaRecord | undefined;
+    readonly child: ChildRecord | undefined;
+  },
+): Result<ReplicaAdmission, AdmissionRefusal> {
+  const { id, name, url, role, publicKeyFingerprint, nowMs } = request;
+  const checked = checkToken(known.token, request.secretHash, nowMs);
+  if (!checked.ok) return checked;
+  const token = checked.value;
+  if (!mayUse(token, publicKeyFingerprint)) return refused('token_unknown');
+  const child: ChildRecord = {
+    name,
+    kind: 'node',
+    publicKeyFingerprint,
+    joinedAtMs: known.child?.joinedAtMs ?? nowMs,
+    joinedWith: token.id,
+  };
+  const { replica } = known;
+  const isSame =
+    replica?.id === id &&
+    replica.name === name &&
+    replica.publicKeyFingerprint === publicKeyFingerprint;
+  if (replica !== undefined && isSame && replica.joinedWith === token.id)
+    return ok({ token, replica, child });
+  if (token.usesLeft === 0) return refused('token_used_up');
+  if (token.role !== 'voter' && token.role !== role) return refused('wrong_role');
+  // A member that was at home in between has a new disk.
+  const hasReturned =
+    token.id === NO_TOKEN &&
+    replica?.name === name &&
+    replica.publicKeyFingerprint === publicKeyFingerprint;
+  const isOwnNode =
+    known.child?.kind === 'node' && known.child.publicKeyFingerprint === publicKeyFingerprint;
+  if (
+    (replica !== undefined && !isSame && !hasReturned) ||
+    (known.child !== undefined && !isOwnNode)
+  )
+    return refused('name_taken');
+  return ok({
+    token: { ...token, usesLeft: token.usesLeft === null ? null : token.usesLeft - 1 },
+    replica: {
+      id,
+      name,
+      url,
+      role,
+      publicKeyFingerprint,
+      joinedAtMs: replica?.joinedAtMs ?? nowMs,
+      joinedWith: token.id,
+    },
+    child,
+  });
+}
+
+/** Takes the same time however much of the secrets is equal. */
+function sameHash(known: string, shown: string): boolean {
+  if (known.length !== shown.length) return false;
+  let difference = 0;
+  for (let i = 0; i < known.length; i++) difference |= known.charCodeAt(i) ^ shown.charCodeAt(i);
+  return difference === 0;
+}

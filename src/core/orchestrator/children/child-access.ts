@@ -1,0 +1,59 @@
+/**
+ * Which objects and blobs a child may read (ADR 0053). Any machine can be stolen, so membership
+ * alone gives no access.
+ *
+ *  CA1. A child reads only the objects and blobs that its instances and tasks name. A cluster also
+ *       reads the objects that their owner has shared with sites.
+ */
+
+import type { Scope } from '../../access/principal.ts';
+import { ProgramObjects } from '../../access/program-objects.ts';
+import { scopeOfInstance, scopeOfRun } from '../../access/scopes.ts';
+import type { ObjectView } from '../../model/object.ts';
+import type { BlobReference } from '../../model/spec/artifact.ts';
+import type { ServiceSpec } from '../../model/spec/service.ts';
+import { isSharedWithSites } from '../../model/spec/sharing.ts';
+import type { OrchestratorState } from '../state/state.ts';
+
+interface AssignedProgram {
+  readonly spec: Pick<ServiceSpec, 'blobs' | 'objects'>;
+  readonly scope: Scope;
+}
+
+export function mayReadObject(
+  state: OrchestratorState,
+  child: string,
+  object: ObjectView,
+): boolean {
+  if (state.children.get(child)?.record.kind === 'cluster' && isSharedWithSites(object))
+    return true;
+  return assignedPrograms(state, child).some(
+    ({ scope, spec }) => new ProgramObjects(spec.objects, scope).show(object) !== null,
+  );
+}
+
+/** Artifacts, images and task inputs. For a folder, the blob is the list of its files. */
+export function assignedBlobs(state: OrchestratorState, child: string): readonly BlobReference[] {
+  const services = new Set(state.instancesOn(child).map(({ service }) => service));
+  // All stored versions, because a site may still start the previous one or roll back to it.
+  const specs = [...services].flatMap((key) => [
+    ...(state.services.get(key)?.specs.values() ?? []),
+  ]);
+  return [...specs, ...leasedPrograms(state, child).map(({ spec }) => spec)].flatMap(
+    ({ blobs = [] }) => blobs,
+  );
+}
+
+function assignedPrograms(state: OrchestratorState, child: string): readonly AssignedProgram[] {
+  const instances = state
+    .instancesOn(child)
+    .map((instance) => ({ spec: state.specOf(instance), scope: scopeOfInstance(instance.id) }));
+  return [...instances, ...leasedPrograms(state, child)];
+}
+
+function leasedPrograms({ tasks }: OrchestratorState, child: string): readonly AssignedProgram[] {
+  return [...tasks.leases.of(child).parts.values()].map(({ run }) => ({
+    spec: tasks.workOf(run).program,
+    scope: scopeOfRun(run.id),
+  }));
+}

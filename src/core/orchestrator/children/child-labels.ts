@@ -1,0 +1,67 @@
+/** Which children of an orchestrator may have nodes that a selector selects. */
+
+import { labelsOfNode } from '../../../features/micro-clouds/core/pool.ts';
+import { isTrustedLabel } from '../../model/labels.ts';
+import { type Summary, type SummaryGroup, UNCLEAR } from '../../model/messages/summary.ts';
+import {
+  matches,
+  matchesParsed,
+  type ParsedLabels,
+  parseLabels,
+  type Selector,
+} from '../../model/selector.ts';
+
+export interface LabelledChild {
+  readonly name: string;
+  readonly kind: 'node' | 'cluster';
+  /** The cluster that it is or belongs to. */
+  readonly cluster: string;
+  readonly summary: Summary;
+}
+
+/** To parse labels takes longer than to compare them. */
+const parsedLabels = new WeakMap<Summary, ParsedLabels>();
+
+/** Whether the node matches, or nodes of the cluster may match. */
+export function maySelect(select: Selector, child: LabelledChild): boolean {
+  const { kind, summary } = child;
+  if (kind === 'cluster') return summary.groups.some((group) => mayMatch(select, group, child));
+  const labels = parsedLabels.get(summary) ?? parseLabels(labelsIn(child));
+  parsedLabels.set(summary, labels);
+  return matchesParsed(select, labels);
+}
+
+/** Labels that a summary of a cluster does not have, because they differ between its nodes. */
+const OF_SINGLE_NODES = ['node', 'cores', 'memory', 'disk'];
+
+/** Whether a node of the group may match. In a cluster, some labels are not known. */
+export function mayMatch(
+  select: Selector,
+  { architecture, labels, unclearLabels }: SummaryGroup,
+  child: LabelledChild,
+): boolean {
+  if (select.length === 0) return true;
+  if (child.kind === 'node') return matches(select, labelsIn(child));
+  const isUnclear = (key: string): boolean =>
+    !Object.hasOwn(labels, key) &&
+    !isTrustedLabel(key) &&
+    (OF_SINGLE_NODES.includes(key) ||
+      unclearLabels.includes(key) ||
+      unclearLabels.includes(UNCLEAR) ||
+      (key === 'arch' && architecture === UNCLEAR));
+  const known = select.filter(({ key }) => !isUnclear(key));
+  return (
+    matches(known, { cluster: child.cluster, arch: architecture, ...labels }) &&
+    mayHaveName(select, child.summary)
+  );
+}
+
+/** Whether the cluster may have a node of the wanted name. */
+function mayHaveName(select: Selector, { nodeNames, namesComplete }: Summary): boolean {
+  const ofName = select.filter(({ key }) => key === 'node');
+  return !namesComplete || nodeNames.some((node) => matches(ofName, { node }));
+}
+
+function labelsIn({ cluster, name, summary }: LabelledChild) {
+  return { cluster, ...labelsOfNode(summary), node: name };
+}

@@ -1,0 +1,122 @@
+/** Requests for nodes and clusters. */
+
+import { isForEachPlace } from '../../../services/reconcile/core/places.ts';
+import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
+import { forgetVolumesOf } from '../../../services/volumes/core/volume-requests.ts';
+import { isEqual } from '../../base/equal.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { ok } from '../../base/result.ts';
+import { isTrustedLabel, TRUSTED_PREFIX } from '../../model/labels.ts';
+import { describeStateKind } from '../../model/spec/volume.ts';
+import { STOP_EVENT } from '../../model/views/views.ts';
+import { removeReplica, replicaNamed } from '../state/apply-replicas.ts';
+import type { Changes } from '../state/changes.ts';
+import type { ChildState } from '../state/records.ts';
+import { type RequestHandler, refuseRequest } from '../state/request-handler.ts';
+import type { OrchestratorState } from '../state/state.ts';
+import { admit, findToken, storeToken } from './admission.ts';
+import { addChild, renewChild, subjectOf } from './children.ts';
+import { changeLabels } from './node-labels.ts';
+
+export const registerChild: RequestHandler<'registerChild'> = (state, request, changes, atMs) => {
+  const member = state.children.get(request.name);
+  const replica = replicaNamed(state, request.name);
+  if (replica && replica.publicKeyFingerprint !== request.publicKeyFingerprint)
+    return refuseRequest('name_taken', request.name);
+  const admission = admit({ ...request, nowMs: atMs }, findToken(state, request), member?.record);
+  if (!admission.ok) return refuseRequest(admission.error, request.name);
+  if (!member && state.children.size >= limits.children)
+    return refuseRequest('limit_reached', `${limits.children} nodes and clusters`);
+  storeToken(state, admission.value.token);
+  if (member) {
+    renewChild(state, member, admission.value.child, changes);
+    return ok({ effect: 'unchanged', name: request.name });
+  }
+  addChild(state, admission.value.child, changes);
+  return ok({ effect: 'created', name: request.name });
+};
+
+export const cordonChild: RequestHandler<'cordonChild'> = (state, { child, cordoned }, changes) => {
+  const member = state.children.get(child);
+  if (!member) return refuseRequest('not_found', `node or cluster ${child}`);
+  if (member.cordoned === cordoned) return ok({ effect: 'unchanged', name: child });
+  member.cordoned = cordoned;
+  if (!cordoned) member.draining = false;
+  changes.changedChildren.add(child);
+  changes.event(subjectOf(member), cordoned ? 'cordoned' : 'uncordoned');
+  return ok({ effect: 'changed', name: child });
+};
+
+export const drainChild: RequestHandler<'drainChild'> = (state, { child, draining }, changes) => {
+  const member = state.children.get(child);
+  if (!member) return refuseRequest('not_found', `node or cluster ${child}`);
+  if (member.draining === draining) return ok({ effect: 'unchanged', name: child });
+  member.draining = draining;
+  member.drainedBy = changes.actor;
+  if (draining) member.cordoned = true;
+  changes.changedChildren.add(child);
+  for (const instance of state.instancesOn(child)) {
+    changes.changedServices.add(instance.service);
+    const spec = state.specOf(instance);
+    if (draining && isBoundToData(state, instance) && !isForEachPlace(spec))
+      changes.event(
+        `instance/${instance.id}`,
+        `stays: ${child} has its ${describeStateKind(spec)}`,
+        'warning',
+      );
+  }
+  changes.event(
+    subjectOf(member),
+    draining ? 'draining: its instances move elsewhere' : 'draining ended',
+  );
+  return ok({ effect: 'changed', name: child });
+};
+
+export const labelNode: RequestHandler<'labelNode'> = (state, { node, labels }, changes) => {
+  const member = state.children.get(node);
+  if (!member) return refuseRequest('not_found', `node ${node}`);
+  if (member.record.kind === 'cluster' && !Object.keys(labels).every(isTrustedLabel))
+    return refuseRequest(
+      'invalid_request',
+      `the labels of a cluster begin with ${TRUSTED_PREFIX}; give other labels to its nodes`,
+    );
+  const changed = { ...member.labels, ...labels };
+  if (Object.keys(changed).length > limits.labels)
+    return refuseRequest('limit_reached', `${limits.labels} changed labels of ${node}`);
+  if (isEqual(changed, member.labels)) return ok({ effect: 'unchanged', name: node });
+  changeLabels(member, changed, changes);
+  return ok({ effect: 'changed', name: node });
+};
+
+export const removeChild: RequestHandler<'removeChild'> = (state, { child }, changes) => {
+  const member = state.children.get(child);
+  const replica = removeReplica(state, child, changes);
+  if (replica !== null && !replica.ok) return replica;
+  if (!member) return replica ?? refuseRequest('not_found', `node or cluster ${child}`);
+  endMembership(state, member, changes);
+  forgetVolumesOf(state, child, changes);
+  return ok({ effect: 'deleted', name: child });
+};
+
+/** Frees the name of a node for its new key. Its services keep waiting for their volumes there. */
+export function removeFormerKey(state: OrchestratorState, child: string, changes: Changes): void {
+  const member = state.children.get(child);
+  const replica = removeReplica(state, child, changes);
+  if (member && replica?.ok !== false) endMembership(state, member, changes);
+}
+
+function endMembership(state: OrchestratorState, member: ChildState, changes: Changes): void {
+  const child = member.record.name;
+  for (const instance of state.instancesOn(child)) {
+    // The instance may still run there. So its id is not used again: a successor replaces it.
+    state.assign(instance, null);
+    if (instance.leaving === null)
+      changes.event(`instance/${instance.id}`, `${STOP_EVENT}${child} was removed`);
+    instance.leaving ??= 'replaced';
+    changes.changedInstances.add(instance.id);
+    changes.changedServices.add(instance.service);
+  }
+  changes.event(subjectOf(member), 'removed');
+  state.removeChild(child);
+  changes.reassignedChildren.add(child);
+}

@@ -1,0 +1,375 @@
+/**
+ * The sessions of the children: takes in what a child reports, and sends it its desired state.
+ *
+ *  I2. A child is never sent an instance that is not committed.
+ *  I6. A replica never sends a child a desired state older than the child already has. Doing so
+ *      would stop newer instances, and start stopped ones again.
+ */
+
+import {
+  formationFor,
+  formationVersion,
+} from '../../../features/micro-clouds/core/orchestrator/child-formations.ts';
+import type { TaskSessions } from '../../../features/tasks/core/orchestrator/task-sessions.ts';
+import { noticeRestoredFirewall } from '../../../services/connections/core/firewall-events.ts';
+import { scopeOfInstance } from '../../access/scopes.ts';
+import { must } from '../../base/assert.ts';
+import { hasFeature } from '../../model/features.ts';
+import type { DesiredMessage, Hello, Report, UpMessage } from '../../model/messages/messages.ts';
+import { isSameExceptLoad } from '../../model/messages/summary.ts';
+import { AccessSender } from '../access/access-sender.ts';
+import type { OrchestratorContext } from '../context.ts';
+import type { LeadershipRole } from '../leadership/leadership-role.ts';
+import type { ChildState } from '../state/records.ts';
+import { isAhead, isKnownVersion } from '../state/version-stamps.ts';
+import { newImageRetention, newsFor } from './child-settings.ts';
+import { desiredSince, withoutChanges } from './desired.ts';
+import {
+  HEARTBEAT_MS,
+  heartbeatMsFor,
+  heartbeatMsWithin,
+  isLate,
+  isSilent,
+} from './failure-detection.ts';
+import { noticeFullDisk } from './full-disk.ts';
+import { HelloParts } from './hello-parts.ts';
+import { noteFailure, noteReport } from './instance-events.ts';
+import { NodeContentsSender } from './node-contents.ts';
+import { endSession, type ObservedChild } from './observed-child.ts';
+import { findOutage, OUTAGE_GRACE_MS, OUTAGE_NODES_MIN } from './outages.ts';
+
+export class ChildSessions {
+  readonly #context: OrchestratorContext;
+  readonly #role: LeadershipRole;
+  readonly #tasks: TaskSessions;
+  readonly contents: NodeContentsSender;
+  readonly #access: AccessSender;
+  readonly #hellos: HelloParts;
+  /** Children whose heartbeat is overdue. */
+  readonly #late = new Set<string>();
+  /** Whether the last tick has found an outage. Each outage gets one event. */
+  #isOutageSpreading = false;
+  /** The interval of the heartbeats, except where services need a shorter one. */
+  #heartbeatMs = HEARTBEAT_MS;
+
+  constructor(context: OrchestratorContext, role: LeadershipRole, tasks: TaskSessions) {
+    this.#context = context;
+    this.#role = role;
+    this.#tasks = tasks;
+    this.contents = new NodeContentsSender(context);
+    this.#access = new AccessSender(context);
+    this.#hellos = new HelloParts((id) => context.state.instances.has(id));
+    context.feed.subscribe({ observationsReset: () => this.#late.clear() });
+  }
+
+  messageReceived(child: string, message: UpMessage): void {
+    const { nowMs, observations, observingSinceMs, state } = this.#context;
+    const member = state.children.get(child);
+    // I5: the message was on its way when this replica stopped serving.
+    if (!this.#role.isServing || !member) {
+      this.#disconnect(child);
+      return;
+    }
+    const link = observations.getOrCreate(child, observingSinceMs);
+    // Check the first part, because parts lose the instances that this replica does not know yet.
+    if (message.type === 'hello' && !this.#accepts(member, message)) {
+      this.#disconnect(child);
+      return;
+    }
+    const progress = this.#hellos.received(child, message, nowMs);
+    if (progress?.kind === 'complete') {
+      this.#helloReceived(member, link, progress.hello);
+      link.sequence = progress.sequence;
+    } else if (progress?.kind === 'broken') this.#disconnect(child);
+    else if (progress) {
+      link.lastHeardMs = nowMs;
+      const empty = withoutChanges(state, link, message.session);
+      const request = { ...empty, more: true, nextPart: true } as const;
+      this.#context.emit({ type: 'sendToChild', child, message: request });
+    } else if (message.type === 'report' && message.session === link.session)
+      this.#reportReceived(member, link, message);
+    // A late report from another replica marked this child as connected there. Disconnect it, so
+    // that it sends hello again.
+    else if (link.via !== null) this.#disconnect(child);
+  }
+
+  /** I6. A single replica has no newer peer, so its state counts even if it is an old copy. */
+  #accepts(member: ChildState, hello: Hello): boolean {
+    const { state } = this.#context;
+    const isBehind = isAhead(state, member, hello) && state.replicas.size > 1;
+    return hello.kind === member.record.kind && !isBehind;
+  }
+
+  #helloReceived(member: ChildState, link: ObservedChild, hello: Hello): void {
+    const { feed, nowMs, observations, state } = this.#context;
+    const { name, kind } = member.record;
+    const isKnown = isKnownVersion(state, member, hello);
+    noticeFullDisk(this.#context, member, link.summary, hello.summary);
+    noticeRestoredFirewall(this.#context, member, link.summary, hello.summary);
+    for (const report of hello.instances)
+      if (isKnown && state.instances.get(report.id)?.child === name)
+        noteFailure(this.#context, name, report, link.instances.get(report.id), true);
+    observations.helloReceived(link, hello, isKnown, nowMs);
+    this.#context.published.closedAt(name, hello.published ?? []);
+    this.#context.published.addresses.noteReport(name, hello.publishedAt ?? []);
+    this.#access.helloReceived(name, link, hello.access);
+    this.contents.send(name); // first, because a new cluster waits for the answer
+    this.#sendDesired(name, hello.session, link.version, { isGreeting: true });
+    this.#tasks.helloReceived(name, hello.tasks ?? []);
+    for (const instance of state.instancesOn(name)) {
+      feed.serviceChanged(instance.service);
+      feed.instanceChanged(instance.id);
+    }
+    observations.roomChanged(name, nowMs);
+    feed.capacityFreed();
+    this.#context.addEvent({ level: 'info', subject: `${kind}/${name}`, message: 'connected' });
+    feed.childChanged(name);
+    feed.sessionsChanged();
+    this.#context.emit({ type: 'reportToLeader' });
+  }
+
+  #reportReceived(member: ChildState, link: ObservedChild, report: Report): void {
+    const { feed, nowMs, observations, readings } = this.#context;
+    const { name } = member.record;
+    const { summary, version } = link;
+    const before = report.changed.map(({ id }) => link.instances.get(id));
+    if (!observations.reportReceived(link, report, nowMs)) {
+      link.session = null;
+      this.#disconnect(name);
+      feed.childChanged(name);
+      return;
+    }
+    if (report.contents) this.contents.reported(report.contents);
+    if (report.published) this.#context.published.closedAt(name, report.published);
+    if (report.publishedAt) this.#context.published.addresses.noteReport(name, report.publishedAt);
+    readings.reported(name, report, nowMs);
+    const hasNewVersion = link.version > version;
+    if (hasNewVersion) this.#versionAcknowledged(name, version, link.version);
+    if (report.formation) feed.childChanged(name);
+    if (report.tasks) this.#tasks.reported(name, report.tasks);
+    if (report.summary) {
+      noticeFullDisk(this.#context, member, summary, report.summary);
+      noticeRestoredFirewall(this.#context, member, summary, report.summary);
+      if (summary === null || !isSameExceptLoad(summary, report.summary))
+        observations.roomChanged(name, nowMs);
+      feed.capacityFreed();
+      feed.childChanged(name);
+    }
+    const { changed, contents, formation, gone, summary: newSummary } = report;
+    if (
+      hasNewVersion ||
+      newSummary ||
+      formation ||
+      contents ||
+      report.volumes ||
+      changed.length > 0 ||
+      gone.length > 0
+    )
+      this.#context.emit({ type: 'reportToLeader' });
+    for (const [index, instance] of report.changed.entries())
+      if (this.#instanceHeardOf(name, instance.id))
+        noteReport(this.#context, name, instance, before[index]);
+    for (const id of report.gone) this.#instanceHeardOf(name, id);
+    // Each child learns this with its own heartbeat, so not all at the same moment.
+    if (
+      link.sentHeartbeatMs !== this.#heartbeatMsOf(name) ||
+      newImageRetention(this.#context, link) !== undefined
+    )
+      this.#sendDesired(name, report.session, link.sentVersion);
+  }
+
+  #heartbeatMsOf(child: string): number {
+    const { state } = this.#context;
+    this.#heartbeatMs = heartbeatMsFor(state.children.size, this.#heartbeatMs);
+    let heartbeatMs = this.#heartbeatMs;
+    for (const instance of state.instancesOn(child))
+      heartbeatMs = Math.min(heartbeatMs, heartbeatMsWithin(state.specOf(instance).disconnect));
+    return heartbeatMs;
+  }
+
+  /**
+   * An instance that the child never started has no end to report. The acknowledged version is the
+   * only sign that the child has dealt with it.
+   */
+  #versionAcknowledged(child: string, before: number, now: number): void {
+    const { feed, state } = this.#context;
+    feed.childChanged(child);
+    feed.capacityFreed(); // what the child could not take up is no longer subtracted
+    for (const instance of state.instancesOn(child))
+      if (instance.since > before && instance.since <= now)
+        this.#instanceHeardOf(child, instance.id);
+  }
+
+  /** Whether the child has this instance. Reports about instances of other children are ignored. */
+  #instanceHeardOf(child: string, id: string): boolean {
+    const instance = this.#context.state.instances.get(id);
+    if (instance?.child !== child) return false;
+    this.#context.feed.serviceChanged(instance.service);
+    this.#context.feed.instanceChanged(id);
+    return true;
+  }
+
+  linkClosed(child: string): void {
+    const { nowMs, observations } = this.#context;
+    const link = observations.children.get(child);
+    this.#hellos.forget(child);
+    if (link?.via !== null) return; // meanwhile another replica has the session
+    endSession(link, nowMs);
+    this.#context.emit({ type: 'reportToLeader' });
+    this.#context.feed.childChanged(child);
+    this.#context.feed.sessionsChanged();
+  }
+
+  /** The desired state of a child has changed, or the child was removed. */
+  desiredChanged(child: string): void {
+    const { feed, observations, state } = this.#context;
+    const link = observations.children.get(child);
+    const session = link && link.via === null ? link.session : null;
+    feed.childChanged(child);
+    if (!state.children.has(child)) {
+      if (link && session !== null) {
+        this.contents.withdraw(child, link);
+        this.#access.withdraw(child, link);
+        this.#context.published.withdraw(child, link);
+        this.#sendEmptyDesired(child, session, link);
+      }
+      observations.forgetChild(child);
+    } else if (link && session !== null) this.#sendDesired(child, session, link.sentVersion);
+  }
+
+  /**
+   * A removed child has to stop its instances, because they now run elsewhere. Its connection ends
+   * with its next message. Closed at once, it would lose this message. If another node founds a
+   * cluster again, the former one learns here that it ends.
+   */
+  #sendEmptyDesired(child: string, session: string, link: ObservedChild): void {
+    const { formation } = this.#context.state.formations.clusters.get(child) ?? {};
+    const message: DesiredMessage = {
+      ...(formation ? { formation } : {}),
+      ...withoutChanges(this.#context.state, link, session),
+      ...{ from: 0, to: link.sentVersion + 1 },
+    };
+    this.#context.emit({ type: 'sendToChild', child, message });
+  }
+
+  /** The replicas of this orchestrator have changed, so the children get the new addresses. */
+  groupChanged(): void {
+    const { feed, observations } = this.#context;
+    const own = [...observations.children].filter(
+      ([, { session, via }]) => session !== null && !via,
+    );
+    for (const [child, link] of own) {
+      if (link.session !== null && this.#role.isServing)
+        this.#sendDesired(child, link.session, link.sentVersion, { hasNewGroup: true });
+      else {
+        link.session = null; // I5: the driver closes the connections
+        feed.childChanged(child);
+      }
+    }
+  }
+
+  #sendDesired(
+    child: string,
+    session: string,
+    known: number,
+    { isGreeting = false, hasNewGroup = false } = {},
+  ): void {
+    const { observations, observingSinceMs, state } = this.#context;
+    const member = must(state.children.get(child), `child ${child}`);
+    const link = observations.getOrCreate(child, observingSinceMs);
+    const heartbeatMs = this.#heartbeatMsOf(child);
+    const isAnswer = isGreeting || heartbeatMs !== link.sentHeartbeatMs;
+    // The first answer sets the interval before the child sends any heartbeat.
+    link.heartbeatMs = isGreeting ? heartbeatMs : Math.max(link.heartbeatMs, heartbeatMs);
+    link.sentHeartbeatMs = heartbeatMs;
+    const canWithdraw = hasFeature(link.software, 'releases');
+    const canReplace = hasFeature(link.software, 'tasks');
+    const cluster = this.#context.placeValues;
+    const news = newsFor(
+      this.#context,
+      member,
+      link,
+      isGreeting || hasNewGroup ? this.#role.orchestrators() : null,
+    );
+    const abilities = { canLimit: hasFeature(link.software, 'access'), canReplace, canWithdraw };
+    const context = { session, news, isAnswer, heartbeatMs, ...abilities, cluster };
+    const messages = desiredSince(state, member, known, context);
+    for (const message of messages) this.#context.emit({ type: 'sendToChild', child, message });
+    link.sentVersion = member.version;
+    if (isGreeting) this.#context.diskQuotas.sendAll(child);
+    else
+      for (const { set } of messages) this.#context.diskQuotas.sendFor(child, set, scopeOfInstance);
+  }
+
+  /**
+   * A node leaves this cluster only after its work has moved. Gossip settings change
+   * with each member that connects, so they are sent at intervals.
+   */
+  #sendFormationWhenDue(child: string, link: ObservedChild): void {
+    const { state } = this.#context;
+    const member = state.children.get(child);
+    if (!member || link.session === null || link.via !== null) return;
+    const formation = formationFor(this.#context, member);
+    const isNew = formation && formationVersion(formation) !== link.sentFormation;
+    if (isNew || this.#context.gossip.newSettingsFor(child, link) !== null)
+      this.#sendDesired(child, link.session, link.sentVersion);
+  }
+
+  /** Called after each input. */
+  sendDue(): void {
+    this.contents.sendDue();
+    this.#access.sendDue();
+    this.#context.published.sendDue();
+  }
+
+  /** The state has been replaced by a snapshot, so the children have to report everything again. */
+  disconnectAll(): void {
+    for (const [child, link] of this.#context.observations.children)
+      if (link.session !== null && link.via === null) this.#disconnect(child);
+  }
+
+  timePassed(): void {
+    const { feed, nowMs, observations, state } = this.#context;
+    const isFormed = state.formations.own !== null;
+    if (isFormed) this.#context.gossip.timePassed();
+    this.#context.diskQuotas.timePassed();
+    for (const child of this.#hellos.takeOverdue(nowMs)) this.#disconnect(child);
+    for (const [child, link] of observations.children) {
+      if (isFormed) this.#sendFormationWhenDue(child, link);
+      // A service may tolerate less than the time after which a child is silent. So its instances
+      // are checked from the first missed heartbeat on.
+      const late = isLate(link, nowMs);
+      if (!late && link.session !== null) link.isInOutage = false;
+      if (!late && !this.#late.delete(child)) continue;
+      if (late) this.#late.add(child);
+      if (isSilent(link, nowMs) && link.session !== null && link.via === null) {
+        // The connection may be half-open. Its next message has to be a hello.
+        link.session = null;
+        this.#disconnect(child);
+        this.#context.addEvent({ level: 'warning', subject: `child/${child}`, message: 'silent' });
+        feed.childChanged(child);
+      }
+      for (const { service } of state.instancesOn(child)) feed.serviceDue(service);
+    }
+    this.#noticeOutage();
+  }
+
+  #noticeOutage(): void {
+    const { nowMs, observations, state } = this.#context;
+    const isPossible = this.#late.size >= OUTAGE_NODES_MIN;
+    const links = isPossible ? findOutage(state, observations.children, nowMs) : [];
+    for (const link of links) link.isInOutage = true;
+    if (links.length > 0 && !this.#isOutageSpreading)
+      this.#context.addEvent({
+        level: 'warning',
+        subject: 'orchestrator',
+        message: `most nodes are late: replacements would wait ${OUTAGE_GRACE_MS / 1000} s longer`,
+      });
+    this.#isOutageSpreading = links.length > 0;
+  }
+
+  #disconnect(child: string): void {
+    this.#hellos.forget(child);
+    this.#context.emit({ type: 'disconnectChild', child });
+  }
+}

@@ -1,0 +1,232 @@
+/**
+ * Builds the messages that bring a child from the version that it has to the newest one. If that is
+ * not possible, they contain the whole desired state. Each version is used once (S3), so a long
+ * list can be split at any version.
+ */
+
+import { isForEachPlace } from '../../../services/reconcile/core/places.ts';
+import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
+import { replacedInstances } from '../../../services/rollouts/core/staging.ts';
+import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
+import { must } from '../../base/assert.ts';
+import { limits } from '../../base/limits/limits.ts';
+import type { DesiredMessage, SentAssignment } from '../../model/messages/messages.ts';
+import type { ServiceSpec } from '../../model/spec/service.ts';
+import { type PlaceValues, withClusterValues } from '../../model/spec/templates.ts';
+import { hasLimitedCopies } from '../../quotas/allowed-copies.ts';
+import { assignedVersion, type ChildState, type InstanceRecord } from '../state/records.ts';
+import type { OrchestratorState } from '../state/state.ts';
+import { stampedEpoch } from '../state/version-stamps.ts';
+import type { ObservedChild } from './observed-child.ts';
+
+/**
+ * The assignment for the child. If the user chose a node inside a child cluster, the assignment
+ * names that node.
+ */
+export function assignmentFor(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  { canLimit, canReplace, cluster }: Pick<DesiredContext, 'canLimit' | 'canReplace' | 'cluster'>,
+): SentAssignment {
+  const service = must(state.services.get(instance.service), `service ${instance.service}`);
+  const { toCluster, toNode } = sentSpecsOf(state.specOf(instance), cluster, state.name);
+  const isCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
+  const spec = isCluster ? toCluster : toNode;
+  const old = replacedInstances(state, instance).find(({ child }) => child === instance.child);
+  const isNear =
+    isCluster && canReplace && instance.avoid === null && old?.id === instance.replaces;
+  const isLimited = isCluster && canLimit && hasLimitedCopies(state, service);
+  const knownVolumes = knownVolumesOf(state, instance);
+  const assignment = {
+    id: instance.id,
+    service: service.service,
+    spec: isCluster ? specForCluster(instance, spec) : spec,
+    ...(old && (isNear || instance.isStaging) ? { replaces: old.id } : {}),
+    ...(instance.isStaging && { isStaging: true as const }),
+    ...(isLimited && { allowedCopies: instance.share ?? 1 }),
+    ...(knownVolumes && { knownVolumes }),
+    ...(instance.migration && { migration: instance.migration }),
+  };
+  const { restartedAt: restart = Number.POSITIVE_INFINITY } = service;
+  // The cluster restarts its instances when it is their turn.
+  const isRestarted = isCluster && instance.generation >= restart;
+  return isRestarted && (isForEachPlace(spec) || spec.selfOrganising)
+    ? { ...assignment, restart }
+    : assignment;
+}
+
+/** The cluster may choose only among nodes where this instance helps. */
+function specForCluster({ addition, share = 1, target }: InstanceRecord, spec: ServiceSpec) {
+  const node = target?.node;
+  const { placement, selfOrganising } = spec;
+  if (!node && !selfOrganising) return spec;
+  const near = addition?.near;
+  return {
+    ...spec,
+    placement: {
+      ...placement,
+      ...(node ? { node } : {}),
+      ...(near ? { near, policy: 'nearest' as const } : {}),
+    },
+    ...(selfOrganising ? { selfOrganising: { ...selfOrganising, min: 1, max: share } } : {}),
+  };
+}
+
+/** A message about something else than assignments. */
+export function withoutChanges(
+  { epoch }: OrchestratorState,
+  { sentHeartbeatMs: heartbeatMs, sentVersion: version }: ObservedChild,
+  session: string,
+): DesiredMessage {
+  const versions = { from: version, to: version, more: false };
+  return { type: 'desired', session, epoch, heartbeatMs, ...versions, set: [], unset: [] };
+}
+
+/** What a child has to know beside its assignments. */
+export type ChildNews = Pick<
+  DesiredMessage,
+  'orchestrators' | 'labels' | 'formation' | 'gossip' | 'imageRetentionMs' | 'takesParts'
+>;
+
+interface DesiredContext {
+  readonly session: string;
+  /** What else the child has to know. Null: nothing. */
+  readonly news: ChildNews | null;
+  /** Whether there has to be a message, even if nothing has changed. */
+  readonly isAnswer: boolean;
+  readonly heartbeatMs: number;
+  /** Whether the child can stop an instance later, when its clients have left. */
+  readonly canWithdraw: boolean;
+  /** Whether the child knows `Assignment.replaces`. */
+  readonly canReplace: boolean;
+  /** Whether all replicas of the child know `Assignment.allowedCopies`. */
+  readonly canLimit: boolean;
+  /** What services may know of this orchestrator. */
+  readonly cluster: PlaceValues;
+}
+
+/** What the child needs after the version `known`. */
+export function desiredSince(
+  state: OrchestratorState,
+  member: ChildState,
+  known: number,
+  context: DesiredContext,
+): DesiredMessage[] {
+  const from = known >= member.forgottenVersion && known <= member.version ? known : 0;
+  const { session } = context;
+  // Written out, because Node 20 takes microseconds to spread an object with new fields.
+  const message = ({
+    from,
+    to,
+    more,
+    set,
+    unset,
+  }: Omit<DesiredMessage, 'type' | 'session' | 'epoch' | 'heartbeatMs'>): DesiredMessage => ({
+    type: 'desired',
+    session,
+    epoch: stampedEpoch(state, member, to),
+    heartbeatMs: context.heartbeatMs,
+    from,
+    to,
+    more,
+    set,
+    unset,
+  });
+  const steps = stepsAfter(state, member, from);
+
+  const messages: DesiredMessage[] = [];
+  let reached = from;
+  for (let start = 0; start < steps.length; ) {
+    const set: SentAssignment[] = [];
+    const unset: string[] = [];
+    const withdrawn: string[] = [];
+    const unused: string[] = [];
+    let length = 0;
+    let end = start;
+    for (const step of steps.slice(start, start + limits.desiredBatch)) {
+      const assignment = step.set ? assignmentFor(state, step.set, context) : null;
+      // The first assignment is always sent. Most messages contain one, whose length does not
+      // matter.
+      length += assignment && steps.length > 1 ? JSON.stringify(assignment).length : 0;
+      if (length > limits.desiredBatchLength && end > start) break;
+      if (assignment) set.push(assignment);
+      if (step.unset !== null) unset.push(step.unset);
+      if (step.unset !== null && step.isWithdrawn) withdrawn.push(step.unset);
+      if (step.unset !== null && step.isUnused) unused.push(step.unset);
+      end += 1;
+    }
+    const last = end === steps.length;
+    const to = last ? member.version : must(steps[end - 1], 'a step').version;
+    const next = message({ from: reached, to, more: from === 0 && !last, set, unset });
+    messages.push(
+      withdrawn.length > 0 && context.canWithdraw
+        ? { ...next, withdrawn, ...(unused.length > 0 ? { unused } : {}) }
+        : next,
+    );
+    reached = to;
+    start = end;
+  }
+  const { news } = context;
+  if (
+    messages.length === 0 &&
+    (context.isAnswer || news !== null || reached < member.version || from !== known)
+  )
+    messages.push(message({ from, to: member.version, more: false, set: [], unset: [] }));
+  const [first, ...others] = messages;
+  return first && news ? [{ ...first, ...news }, ...others] : messages;
+}
+
+/** One change of a desired state. */
+interface DesiredChange {
+  readonly version: number;
+  readonly set: InstanceRecord | null;
+  readonly unset: string | null;
+  readonly isWithdrawn?: true | undefined;
+  readonly isUnused?: true | undefined;
+}
+
+function stepsAfter(
+  state: OrchestratorState,
+  member: ChildState,
+  from: number,
+): readonly DesiredChange[] {
+  const steps: DesiredChange[] = [];
+  for (const instance of state.instancesOn(member.record.name))
+    if (instance.leaving === null && assignedVersion(instance) > from)
+      steps.push({ version: assignedVersion(instance), set: instance, unset: null });
+  // An instance that was removed and assigned again since is only assigned.
+  if (from > 0 && member.unset.length > 0) {
+    const given = new Set(steps.map(({ set }) => set?.id));
+    for (const { id, isUnused, isWithdrawn, version } of member.unset)
+      if (version > from && !given.has(id))
+        steps.push({ version, set: null, unset: id, isWithdrawn, isUnused });
+  }
+  return steps.length > 1 ? steps.sort((a, b) => a.version - b.version) : steps;
+}
+
+/** All clusters below this orchestrator are inside of it, but they do not know its name. */
+function withoutOwnName(spec: ServiceSpec, name: string): ServiceSpec {
+  const placement = { ...spec.placement };
+  if (placement.cluster === name) delete placement.cluster;
+  if (placement.location?.toLowerCase() === name) delete placement.location;
+  return { ...spec, placement };
+}
+
+interface SentSpecs {
+  readonly toNode: ServiceSpec;
+  readonly toCluster: ServiceSpec;
+}
+
+const sentSpecs = new WeakMap<ServiceSpec, SentSpecs>();
+
+/** What children get. It is the same object for all instances of a service. */
+function sentSpecsOf(spec: ServiceSpec, cluster: PlaceValues, name: string): SentSpecs {
+  const known = sentSpecs.get(spec);
+  if (known) return known;
+  const sent = {
+    toNode: { ...withClusterValues(spec, cluster), replicas: 1 },
+    toCluster: specOfAssignment(withoutOwnName(spec, name)),
+  };
+  sentSpecs.set(spec, sent);
+  return sent;
+}

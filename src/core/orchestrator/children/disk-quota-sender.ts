@@ -1,0 +1,89 @@
+/**
+ * Sends each child the `disk` quotas of the namespaces that have instances or tasks there, and of
+ * no others (ADR 0050). A child forgets them when it opens a new session.
+ */
+import type { Scope } from '../../access/principal.ts';
+import { scopeOfAttempt, scopeOfInstance } from '../../access/scopes.ts';
+import { isEqual } from '../../base/equal.ts';
+import { limits } from '../../base/limits/limits.ts';
+import type { NamespaceSpec } from '../../kinds/namespace/schema.ts';
+import { hasFeature } from '../../model/features.ts';
+import { type DiskQuota, DiskQuotas } from '../../model/messages/disk-quotas.ts';
+import type { OrchestratorContext } from '../context.ts';
+import { withoutChanges } from './desired.ts';
+import type { ObservedChild } from './observed-child.ts';
+
+export class DiskQuotaSender {
+  /** What the parent has sent. It is not replicated. */
+  readonly ofParent = new DiskQuotas();
+  readonly #context: OrchestratorContext;
+  readonly #current = new DiskQuotas();
+  readonly #sent = new WeakMap<ObservedChild, { session: string; quotas: DiskQuotas }>();
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+  }
+
+  /** Finds changed quotas. */
+  timePassed(): void {
+    const { observations, state } = this.#context;
+    const own = state.resourcesOf('Namespace').flatMap(({ name, spec }) => {
+      const bytes = (spec as NamespaceSpec).quota?.disk; // parsed when it was applied
+      return bytes === undefined ? [] : { namespace: name, level: 0, bytes };
+    });
+    const inherited = this.ofParent.all.map((quota) => ({ ...quota, level: quota.level + 1 }));
+    const quotas = [...own, ...inherited].slice(0, limits.diskQuotas);
+    const before = this.#current.all;
+    if (isEqual(quotas, before)) return;
+    this.#current.clear();
+    this.#current.change(quotas);
+    for (const child of observations.children.keys()) this.#send(child, this.#scopesOn(child));
+  }
+
+  /** The child has opened a session, and has got the first response. */
+  sendAll(child: string): void {
+    if (!this.#current.isEmpty) this.#send(child, this.#scopesOn(child));
+  }
+
+  /** The child has just been sent these instances or attempts. */
+  sendFor(child: string, works: readonly { id: string }[], scopeOf: (id: string) => Scope): void {
+    if (this.#current.isEmpty || works.length === 0) return;
+    this.#send(
+      child,
+      works.map(({ id }) => scopeOf(id)),
+    );
+  }
+
+  /** Includes the quotas that the child has, because they may have changed. */
+  #scopesOn(child: string): readonly Scope[] {
+    const { observations, state } = this.#context;
+    const link = observations.children.get(child);
+    const sent = link && this.#sent.get(link);
+    return [
+      ...(sent && sent.session === link.session ? sent.quotas.all : []),
+      ...[...state.instancesOn(child)].map(({ id }) => scopeOfInstance(id)),
+      ...[...state.tasks.leases.of(child).parts.keys()].map(scopeOfAttempt),
+    ];
+  }
+
+  #send(child: string, scopes: readonly Scope[]): void {
+    const context = this.#context;
+    const link = context.observations.children.get(child);
+    if (!link?.session || link.via !== null || !hasFeature(link.software, 'access')) return;
+    const { session } = link;
+    const known = this.#sent.get(link);
+    const sent = known?.session === session ? known : { session, quotas: new DiskQuotas() };
+    this.#sent.set(link, sent);
+    const diskQuotas: DiskQuota[] = [];
+    for (const { level, namespace } of scopes) {
+      const quota = { namespace, level, bytes: this.#current.bytesOf({ level, namespace }) };
+      if (quota.bytes === sent.quotas.bytesOf(quota)) continue;
+      if (diskQuotas.length === limits.diskQuotas) break;
+      sent.quotas.change([quota]);
+      diskQuotas.push(quota);
+    }
+    if (diskQuotas.length === 0) return;
+    const message = { ...withoutChanges(context.state, link, session), diskQuotas };
+    context.emit({ type: 'sendToChild', child, message });
+  }
+}

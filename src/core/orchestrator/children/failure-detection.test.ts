@@ -1,0 +1,100 @@
+import { describe, expect, it } from 'vitest';
+import { must } from '../../base/assert.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { reportOf, TestOrchestrator, web } from '../testing/site.ts';
+import { heartbeatMsFor, isSilent } from './failure-detection.ts';
+
+const TICK_MS = 500;
+
+describe('the interval of the heartbeats', () => {
+  it('never allows more heartbeats than an orchestrator handles', () => {
+    const perSecond = Array.from(
+      { length: limits.children },
+      (_, others) => (1_000 * (others + 1)) / heartbeatMsFor(others + 1, 1_000),
+    );
+    expect(Math.max(...perSecond)).toBe(limits.heartbeatsPerSecond);
+  });
+
+  it('shows within five seconds that one of 1,000 children is silent', () => {
+    const child = { lastHeardMs: 0, heartbeatMs: heartbeatMsFor(1_000, 1_000) };
+    expect(isSilent(child, 5_000 - TICK_MS + 1)).toBe(true);
+    expect(isSilent(child, child.heartbeatMs + 2_000)).toBe(false);
+  });
+
+  it('stays the same when a child leaves and joins again', () => {
+    const many = limits.heartbeatsPerSecond;
+    expect(heartbeatMsFor(many, 1_000)).toBe(1_000);
+    expect(heartbeatMsFor(many + 1, 1_000)).toBe(2_000);
+    expect(heartbeatMsFor(many, 2_000)).toBe(2_000);
+    expect(heartbeatMsFor(many - 50, 2_000)).toBe(1_000);
+  });
+});
+
+/** With so many nodes that each sends a heartbeat every two seconds. */
+function largeSite(): TestOrchestrator {
+  const site = new TestOrchestrator();
+  for (let at = 0; at <= limits.heartbeatsPerSecond; at += 1) site.node(`n${at}`);
+  return site;
+}
+
+/** The intervals that the orchestrator sends meanwhile. */
+function intervalsOf(site: TestOrchestrator, act: () => void): readonly number[] {
+  const before = site.saidToChildren.length;
+  act();
+  return site.saidToChildren.slice(before).map(({ heartbeatMs }) => heartbeatMs);
+}
+
+function nodeOf(site: TestOrchestrator, instance: string): string {
+  return must(site.core.state.instances.get(instance)?.child, `a node for ${instance}`);
+}
+
+function isConnected(site: TestOrchestrator, name: string): boolean {
+  return site.core.viewContext(site.nowMs).observations.hasSession(name);
+}
+
+describe('an orchestrator with many children', () => {
+  it('tells each of them a new interval once, with its next heartbeat', () => {
+    const site = largeSite();
+    expect(intervalsOf(site, () => site.report('n0'))).toEqual([2_000]);
+    expect(intervalsOf(site, () => site.report('n0', [], [], { heartbeatMs: 2_000 }))).toEqual([]);
+  });
+
+  it('expects more heartbeats only after the child has confirmed it', () => {
+    const site = largeSite();
+    site.report('n0');
+    for (let at = 1; at <= 60; at += 1) site.request({ type: 'removeChild', child: `n${at}` });
+    expect(intervalsOf(site, () => site.report('n0'))).toEqual([1_000]);
+    site.pass(4_500);
+    expect(isConnected(site, 'n0')).toBe(true);
+    site.report('n0', [], [], { heartbeatMs: 1_000 });
+    site.pass(4_500);
+    expect(isConnected(site, 'n0')).toBe(false);
+  });
+
+  it('gets more heartbeats from a child whose service reacts early to a lost connection', () => {
+    const site = largeSite();
+    const apply = () => site.request(web({ replicas: 1, disconnect: { lostAfter: '5s' } }));
+    expect(intervalsOf(site, apply)).toEqual([1_000]);
+    const name = nodeOf(site, 'web-1');
+    site.obey(name);
+    // The instance may run until the node has reported its end.
+    const remove = () => site.request({ type: 'deleteService', name: 'web' });
+    expect(intervalsOf(site, remove)).toEqual([1_000]);
+    site.obey(name);
+    expect(intervalsOf(site, () => site.report(name))).toEqual([2_000]);
+  });
+
+  it('counts the silence of a child from the end of its connection', () => {
+    const site = largeSite();
+    site.request(web({ replicas: 1 }));
+    const name = nodeOf(site, 'web-1');
+    site.report(name, [reportOf('web-1', 'RUNNING')]);
+    const others = [...site.core.state.children.keys()].filter((other) => other !== name);
+    site.pass(2_000, ...others);
+    site.step({ type: 'childLinkClosed', child: name });
+    site.pass(3_000, ...others);
+    expect(site.states()['web-1']).toBe('RUNNING');
+    site.pass(500, ...others);
+    expect(site.states()['web-1']).toBe('LOST');
+  });
+});

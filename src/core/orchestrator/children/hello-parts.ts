@@ -1,0 +1,74 @@
+/**
+ * Collects the parts of large hellos (docs/reference/uplink.md). A hello counts only when it is
+ * complete, because an instance that it lacks counts as gone.
+ *
+ * Invariants:
+ *  O5. The parts of a hello take no more memory than the session takes afterwards: one report for
+ *      each instance that exists. A hello that does not end is given up.
+ */
+import { limits } from '../../base/limits/limits.ts';
+import type { Hello, InstanceReport, UpMessage } from '../../model/messages/messages.ts';
+
+interface UnfinishedHello {
+  readonly first: Hello;
+  readonly instances: Map<string, InstanceReport>;
+  /** With the reports that were dropped. */
+  count: number;
+  sequence: number;
+  heardMs: number;
+}
+
+/** `sequence`: of the last report that belongs to the hello. */
+export type HelloProgress =
+  | { readonly kind: 'complete'; readonly hello: Hello; readonly sequence: number }
+  | { readonly kind: 'unfinished' }
+  | { readonly kind: 'broken' };
+
+export class HelloParts {
+  readonly #unfinished = new Map<string, UnfinishedHello>();
+  readonly #isInstance: (id: string) => boolean;
+
+  constructor(isInstance: (id: string) => boolean) {
+    this.#isInstance = isInstance;
+  }
+
+  /** Null if the message is no part of a hello. */
+  received(child: string, message: UpMessage, nowMs: number): HelloProgress | null {
+    if (message.type === 'hello') {
+      this.forget(child);
+      if (!message.more) return { kind: 'complete', hello: message, sequence: 0 };
+      const first = { ...message, instances: [] };
+      const begun = { first, instances: new Map(), count: 0, sequence: 0, heardMs: nowMs };
+      this.#unfinished.set(child, begun);
+    }
+    const parts = this.#unfinished.get(child);
+    if (parts?.first.session !== message.session) return null;
+    const reports = message.type === 'hello' ? message.instances : message.changed;
+    parts.count += reports.length;
+    parts.heardMs = nowMs;
+    const isInOrder = message.type === 'hello' || message.sequence === ++parts.sequence;
+    if (!isInOrder || reports.length === 0 || parts.count > limits.instances) {
+      this.forget(child);
+      return { kind: 'broken' };
+    }
+    for (const report of reports)
+      if (this.#isInstance(report.id)) parts.instances.set(report.id, report);
+    if (message.more) return { kind: 'unfinished' };
+    this.forget(child);
+    const hello = { ...parts.first, instances: [...parts.instances.values()] };
+    return { kind: 'complete', hello, sequence: parts.sequence };
+  }
+
+  forget(child: string): void {
+    this.#unfinished.delete(child);
+  }
+
+  /** Forgets the hellos whose next part is overdue, and returns their children. */
+  takeOverdue(nowMs: number): readonly string[] {
+    const overdue = [...this.#unfinished]
+      .filter(([, { heardMs }]) => Math.abs(nowMs - heardMs) > limits.helloPartTimeoutMs)
+      .map(([child]) => child);
+    for (const child of overdue) this.forget(child);
+    return overdue;
+  }
+}

@@ -1,0 +1,137 @@
+/** The events of an instance: it runs, it has failed, or it has to stop, and why. */
+
+import { isForEachPlace } from '../../../services/reconcile/core/places.ts';
+import { presentVersion } from '../../../services/rollouts/core/versions.ts';
+import { must, unreachable } from '../../base/assert.ts';
+import { isEqual } from '../../base/equal.ts';
+import type { InstanceReport } from '../../model/messages/messages.ts';
+import { STOP_EVENT } from '../../model/views/views.ts';
+import type { OrchestratorContext } from '../context.ts';
+import { type Changes, withActor } from '../state/changes.ts';
+import type { InstanceRecord, ServiceRecord, StopReason } from '../state/records.ts';
+import type { OrchestratorState } from '../state/state.ts';
+
+/** The clock of a node may be ahead of the clock of its orchestrator by this much. */
+const CLOCK_SKEW_MS = 2_000;
+
+const NOT_NEEDED = 'it is not needed any more';
+
+export function noteStop(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  leaving: StopReason,
+  changes: Changes,
+): void {
+  const cause = stopCause(state, instance, leaving);
+  const successor = state.successorOf(instance.id);
+  const takeover = successor && leaving !== 'deleting' ? `; ${successor.id} replaces it` : '';
+  changes.event(`instance/${instance.id}`, `${STOP_EVENT}${cause}${takeover}`);
+}
+
+function stopCause(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  leaving: StopReason,
+): string {
+  const service = must(state.services.get(instance.service), `service ${instance.service}`);
+  if (leaving === 'idle') return 'it has had no users';
+  if (service.deleting)
+    return service.owner === 'parent'
+      ? 'the parent has stopped it'
+      : withActor('the service was deleted', service.deletedBy);
+  const child = state.children.get(instance.child ?? '');
+  const drain = child?.draining && withActor(`${instance.child} is drained`, child.drainedBy);
+  switch (leaving) {
+    case 'scaling':
+      if (isForEachPlace(state.specOf(instance))) return drain || 'its place needs no instance';
+      return withActor(`the service was scaled to ${service.replicas}`, service.scaledBy);
+    case 'updating':
+      return withActor(updateCause(service), service.updatedBy);
+    case 'migrating':
+      return (!instance.move && drain) || withActor('it was migrated', instance.move?.actor);
+    case 'replaced':
+      return `${instance.child} was away`;
+    case 'surplus':
+      // The new instance of an update that has failed, or that a later version has overtaken.
+      if (instance.replaces !== null && instance.generation !== service.generation)
+        return withActor(updateCause(service), service.updatedBy);
+      return NOT_NEEDED;
+    case 'deleting':
+      return NOT_NEEDED;
+    default:
+      return unreachable(leaving);
+  }
+}
+
+function updateCause(service: ServiceRecord): string {
+  const { cause, sameAs } = presentVersion(service) ?? {};
+  if (service.restartedAt === service.generation) return 'the service was restarted';
+  if (cause === 'rollback') return `rollback to version ${sameAs}`;
+  if (cause === 'failure') return `an update has failed, rollback to version ${sameAs}`;
+  return `update to version ${service.generation}`;
+}
+
+/** A warning that comes and goes gets one event in this time. */
+const SAME_WARNING_MS = 3_600_000;
+
+/** Adds the events for the differences between two reports. */
+export function noteReport(
+  context: OrchestratorContext,
+  child: string,
+  report: InstanceReport,
+  before: InstanceReport | undefined,
+): void {
+  const { id, node, reason, ready, restarts, state } = report;
+  const subject = `instance/${id}`;
+  const where = pathOf(child, node);
+  const hasFailed = noteFailure(context, child, report, before);
+  // Each failed check of an instance that is not ready may have another reason.
+  const isKnown =
+    before?.state === state &&
+    before.ready === ready &&
+    before.restarts === restarts &&
+    before.node === node;
+  const message = `${ready === false ? 'not ready' : 'running'} on ${where}${reason === '' ? '' : `: ${reason}`}`;
+  // A warning can also begin while the instance runs, for example about its disk use.
+  const hasNewWarning =
+    ready !== false &&
+    reason !== '' &&
+    reason !== before?.reason &&
+    !context.hasEvent({ subject, message }, context.nowMs - SAME_WARNING_MS);
+  if (state === 'RUNNING' && (!isKnown || hasNewWarning))
+    context.addEvent({
+      level: reason === '' ? 'info' : 'warning',
+      subject,
+      message,
+    });
+  if (state === 'REFUSED' || (state === 'FAILED' && !hasFailed))
+    context.addEvent({ level: 'warning', subject, message: `${state} on ${where}: ${reason}` });
+}
+
+function pathOf(child: string, node: string): string {
+  return node ? `${child}/${node}` : child;
+}
+
+/**
+ * Adds an event for a failure that `before` did not contain. A node restarts an instance at once
+ * after its first failure, so the state FAILED may be in no report. `isLate`: the report is part of
+ * a hello, so the failure may be old. Returns whether the failure is new.
+ */
+export function noteFailure(
+  context: OrchestratorContext,
+  child: string,
+  { id, lastFailure, node }: InstanceReport,
+  before: InstanceReport | undefined,
+  isLate = false,
+): boolean {
+  if (!lastFailure || isEqual(lastFailure, before?.lastFailure)) return false;
+  const subject = `instance/${id}`;
+  const message = `FAILED on ${pathOf(child, node)}: ${lastFailure.reason}`;
+  // After a restart of this orchestrator or of a cluster, an earlier failure is reported again.
+  const mayBeOld = (before?.lastFailure?.atMs ?? Number.POSITIVE_INFINITY) > lastFailure.atMs;
+  if (mayBeOld && context.hasEvent({ subject, message }, lastFailure.atMs - CLOCK_SKEW_MS))
+    return false;
+  const atMs = isLate ? Math.min(lastFailure.atMs, context.nowMs) : context.nowMs;
+  context.addEvent({ level: 'warning', subject, message }, atMs);
+  return true;
+}

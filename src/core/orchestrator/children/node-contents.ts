@@ -1,0 +1,226 @@
+/**
+ * Configs and secrets that nodes get as files (docs/how-to/configs.md). Each child gets those that
+ * match its labels: a node for itself, a cluster for its nodes. A child says in its hello what it
+ * has. So a child that connects again gets only what has changed.
+ *
+ * A node that moves from its home into a formed cluster keeps what both want. So the cluster sends
+ * nothing before it has heard from the home.
+ */
+import { splitByLength } from '../../base/collections/batches.ts';
+import { limits } from '../../base/limits/limits.ts';
+import type { ConfigSpec } from '../../kinds/config/schema.ts';
+import type { SealedSecretSpec } from '../../kinds/secret/schema.ts';
+import { FEATURE_OF_NODE_CONTENTS, hasFeature } from '../../model/features.ts';
+import type {
+  ContentsOrders,
+  ContentsProgress,
+  ContentsReport,
+  NodeContents,
+} from '../../model/messages/node-contents.ts';
+import { parseSelector, type Selector } from '../../model/selector.ts';
+import { withClusterValues } from '../../model/spec/templates.ts';
+import type { OrchestratorContext } from '../context.ts';
+import type { ChildState, ResourceRecord } from '../state/records.ts';
+import type { OrchestratorState } from '../state/state.ts';
+import type { ViewContext } from '../views/views.ts';
+import { type LabelledChild, maySelect } from './child-labels.ts';
+import { withoutChanges } from './desired.ts';
+import { summaryOf } from './node-labels.ts';
+import type { ObservedChild } from './observed-child.ts';
+
+export class NodeContentsSender {
+  readonly #context: OrchestratorContext;
+  /** By id. Those of the parent replace own ones with the same name. */
+  #all: ReadonlyMap<string, NodeContents> = new Map();
+  #isOutdated = true;
+  /** Children whose labels may have changed. */
+  readonly #due = new Set<string>();
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+    context.feed.subscribe({
+      childChanged: (name) => this.#due.add(name),
+      observationsReset: () => this.changed(),
+    });
+  }
+
+  /** An entry of the log has changed them. */
+  changed(): void {
+    this.#isOutdated = true;
+    this.#context.feed.nodeContentsChanged();
+  }
+
+  /** Called after each input. */
+  sendDue(): void {
+    this.#refresh();
+    for (const name of this.#due) this.send(name);
+    this.#due.clear();
+  }
+
+  /** Sends the child what has changed since it has connected, or was told last. */
+  send(name: string): void {
+    this.#refresh();
+    const { observations, state } = this.#context;
+    const member = state.children.get(name);
+    const link = observations.children.get(name);
+    if (!member || !link || (this.#all.size === 0 && link.sentContents.size === 0)) return;
+    // The home has not answered yet.
+    if (state.formations.own !== null && state.upstream === null) return;
+    const wanted = this.#wantedFor(member, link);
+    const unset = [...link.sentContents.keys()].filter((id) => !wanted.has(id));
+    const set = [...wanted.values()].filter(
+      ({ digest, id }) => link.sentContents.get(id) !== digest,
+    );
+    const sent = set.map((one) => this.#forChild(one, member));
+    this.#sendAll(name, link, { set: sent, unset });
+  }
+
+  /** The child was removed. */
+  withdraw(name: string, link: ObservedChild): void {
+    this.#sendAll(name, link, { set: [], unset: [...link.sentContents.keys()] });
+  }
+
+  #sendAll(child: string, link: ObservedChild, orders: ContentsOrders): void {
+    const { sentContents: sent, session, software, via } = link;
+    if (session === null || via !== null || !hasFeature(software, FEATURE_OF_NODE_CONTENTS)) return;
+    for (const id of orders.unset) sent.delete(id);
+    for (const { digest, id } of orders.set) sent.set(id, digest);
+    const message = withoutChanges(this.#context.state, link, session);
+    for (const contents of inBatches(orders))
+      this.#context.emit({ type: 'sendToChild', child, message: { ...message, contents } });
+  }
+
+  /** A child has reported what its nodes have now. */
+  reported(reports: readonly ContentsReport[]): void {
+    this.#context.feed.nodeContentsChanged();
+    const { parentContents } = this.#context.state;
+    for (const { id: name } of reports)
+      if (this.#all.has(name) && !parentContents.has(name))
+        this.#context.emit({ type: 'changed', kind: 'resource', name });
+  }
+
+  #refresh(): void {
+    if (!this.#isOutdated) return;
+    this.#isOutdated = false;
+    const { observations, state } = this.#context;
+    const own = ['Config', 'Secret'].flatMap((kind) => state.resourcesOf(kind));
+    const all = own.flatMap((record) => contentsForNodes(state, record) ?? []);
+    this.#all = new Map([...all.map((one) => [one.id, one] as const), ...state.parentContents]);
+    for (const name of observations.children.keys()) this.#due.add(name);
+  }
+
+  #wantedFor(member: ChildState, link: ObservedChild): ReadonlyMap<string, NodeContents> {
+    const child = labelledChild(this.#context.state, member, link);
+    if (child === null) return new Map();
+    // Nodes of a cluster may be away for a while, and its summary does not show them then.
+    const isKept = (id: string) => child.kind === 'cluster' && link.sentContents.has(id);
+    return new Map(
+      [...this.#all].filter(([id, one]) => isKept(id) || maySelect(selectorOf(one), child)),
+    );
+  }
+
+  #forChild(contents: NodeContents, { record }: ChildState): NodeContents {
+    if (record.kind === 'cluster') return contents;
+    const { placeValues } = this.#context;
+    const { env: data } = withClusterValues({ env: contents.data, files: [] }, placeValues);
+    return { ...contents, data };
+  }
+}
+
+/** One message has limited size. */
+function* inBatches({ set, unset }: ContentsOrders): Iterable<ContentsOrders> {
+  if (unset.length > 0) yield { set: [], unset };
+  for (const batch of splitByLength(set, limits.desiredBatchLength))
+    yield { set: batch, unset: [] };
+}
+
+/** By the spec of the config or the secret, which is a new object after each change. */
+const knownContents = new WeakMap<object, NodeContents>();
+
+/** Null: nodes do not get this config or secret as files. */
+function contentsForNodes(
+  { hash }: OrchestratorState,
+  { kind, name, spec }: ResourceRecord,
+): NodeContents | null {
+  const declared = spec as ConfigSpec | SealedSecretSpec;
+  if (declared.nodes === undefined) return null;
+  const known = knownContents.get(declared);
+  if (known) return known;
+  const { select } = declared.nodes;
+  const digest = hash(
+    JSON.stringify([select, 'data' in declared ? declared.data : declared.digest]),
+  );
+  const id = `${kind}/${name}`;
+  const contents =
+    'data' in declared
+      ? { id, select, digest, data: declared.data }
+      : { id, select, digest, data: {}, sealed: [declared.text] };
+  knownContents.set(declared, contents);
+  return contents;
+}
+
+const selectors = new WeakMap<NodeContents, Selector>();
+
+function selectorOf(contents: NodeContents): Selector {
+  const known = selectors.get(contents);
+  if (known) return known;
+  // It was checked when the config was applied. A parent of a newer release may know more.
+  const parsed = parseSelector(contents.select);
+  const selector = parsed.ok ? parsed.value : NOTHING;
+  selectors.set(contents, selector);
+  return selector;
+}
+
+const NOTHING: Selector = [{ text: '', key: '', isMetBy: () => false, isMetWithout: false }];
+
+/** Null: its labels are not known, because it has not connected since this orchestrator started. */
+function labelledChild(
+  state: OrchestratorState,
+  member: ChildState,
+  link: ObservedChild,
+): LabelledChild | null {
+  const { kind, name } = member.record;
+  const summary = summaryOf(member, link);
+  return summary && { name, kind, cluster: kind === 'cluster' ? name : state.name, summary };
+}
+
+/** Undefined: nodes do not get this config or secret as files. */
+export function progressForNodes(
+  record: ResourceRecord,
+  context: Pick<ViewContext, 'observations' | 'state'>,
+): ContentsProgress | undefined {
+  const contents = contentsForNodes(context.state, record);
+  return contents === null ? undefined : progressOf(context, contents);
+}
+
+/** Which nodes have the config or the secret, here and in clusters. */
+export function progressOf(
+  { observations, state }: Pick<ViewContext, 'observations' | 'state'>,
+  contents: NodeContents,
+): ContentsProgress {
+  let ready = 0;
+  let lacking = 0;
+  const examples: ContentsProgress['examples'] = [];
+  for (const [name, link] of observations.children) {
+    const member = state.children.get(name);
+    const child = member && labelledChild(state, member, link);
+    // A free node that works in a formed cluster counts there.
+    if (!child || (member.record.isFree && state.formations.formationOf(name))) continue;
+    const report = link.contents.get(contents.id);
+    if (report?.digest === contents.digest) {
+      ready += report.ready;
+      lacking += report.lacking;
+      for (const { node, reason } of report.examples)
+        examples.push({ node: node === '' ? name : `${name}/${node}`, reason });
+    } else if (maySelect(selectorOf(contents), child)) {
+      lacking += 1;
+      examples.push({ node: name, reason: reasonToLack(link) });
+    }
+  }
+  return { ready, lacking, examples: examples.slice(0, limits.lackingNodes) };
+}
+
+function reasonToLack({ session, software }: ObservedChild): string {
+  if (session === null) return 'is not connected';
+  return hasFeature(software, FEATURE_OF_NODE_CONTENTS) ? '' : 'needs a newer release';
+}

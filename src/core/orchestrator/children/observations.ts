@@ -1,0 +1,395 @@
+/**
+ * What the children of an orchestrator have reported: their sessions, their resources, and the
+ * state of their instances. None of it is written to the log, so an idle system writes nothing.
+ * After a restart, the children report everything again.
+ *
+ * Invariants:
+ *  O1. Only messages of the present session of a child count.
+ *  O2. A report about an instance counts only if the child already knew the version that assigned
+ *      it. Otherwise an old REFUSED could undo a new placement.
+ *  O3. A gap in the sequence of reports ends the session. The child says hello again and reports
+ *      everything.
+ *  O4. On demand, a child may have its session with another replica (`via`), which reports it. The
+ *      latest report counts. While this replica is connected with that one, the child is not
+ *      silent. A child that no replica reports to a new leader may have been connected to a replica
+ *      that has failed, so its silence counts from when the connection to a peer was last lost.
+ */
+import { backOffMs } from '../../base/back-off.ts';
+import { limits } from '../../base/limits/limits.ts';
+import type { Hello, InstanceReport, Report } from '../../model/messages/messages.ts';
+import type { PeerReport } from '../../model/messages/peer-report.ts';
+import type { InstanceRecord } from '../state/records.ts';
+import { HEARTBEAT_MS, heartbeatMsFor } from './failure-detection.ts';
+import { newObservedChild, type ObservedChild } from './observed-child.ts';
+
+/**
+ * The first pause before a child gets an instance again that it has refused. It doubles each time.
+ */
+const REFUSAL_PAUSE_MS = 1_000;
+/** The longest pause if the child has reported a change since. */
+const REFUSAL_PAUSE_MAX_MS = 60_000;
+/**
+ * The longest pause if it has reported no change. A missing program may have been installed, which
+ * no summary shows. Each try is written to the disk, so the pause is long.
+ */
+const UNCHANGED_PAUSE_MAX_MS = 5 * 60_000;
+
+interface AssignmentRefusal {
+  readonly reason: string;
+  /** The version that assigned the refused instance. Each assignment counts once. */
+  readonly since: number;
+  readonly count: number;
+  untilMs: number;
+  /** After this time, a change of the child's free resources ends the pause. */
+  ignoreChangesUntilMs: number;
+}
+
+export class Observations {
+  readonly children = new Map<string, ObservedChild>();
+  /** The names of the replicas that vote. Null: unknown. */
+  voters: ReadonlySet<string> | null = null;
+  /** By instance, then by child. */
+  readonly #refusals = new Map<string, Map<string, AssignmentRefusal>>();
+  /** The load that each replica has reported. */
+  readonly #loads = new Map<string, number>();
+  /** Instances that have not proved themselves, by id, and since when this replica knows. */
+  readonly #unproven = new Map<string, { readonly generation: number; readonly sinceMs: number }>();
+  #refusalsCheckedMs = 0;
+  readonly #isInstance: (id: string) => boolean;
+
+  /**
+   * `isInstance`: whether an instance of this id exists. Reports about others are dropped, because
+   * a child could invent any number of them.
+   */
+  constructor(isInstance: (id: string) => boolean) {
+    this.#isInstance = isInstance;
+  }
+
+  reset(): void {
+    this.children.clear();
+    this.#refusals.clear();
+    this.#loads.clear();
+    this.#unproven.clear();
+    this.#refusalsCheckedMs = 0;
+  }
+
+  getOrCreate(child: string, startedAtMs: number): ObservedChild {
+    const known = this.children.get(child);
+    if (known) return known;
+    const link = newObservedChild(startedAtMs);
+    this.children.set(child, link);
+    return link;
+  }
+
+  /** Moves all times forward by a period in which this orchestrator did not run (I4). */
+  shiftClock(ms: number): void {
+    for (const link of this.children.values()) {
+      link.lastHeardMs += ms;
+      link.restartEndsMs += ms;
+      for (const run of link.runs.values()) run.sinceMs += ms;
+    }
+    for (const byChild of this.#refusals.values()) {
+      for (const refusal of byChild.values()) {
+        refusal.untilMs += ms;
+        refusal.ignoreChangesUntilMs += ms;
+      }
+    }
+    this.#refusalsCheckedMs += ms;
+    for (const [id, { generation, sinceMs }] of this.#unproven)
+      this.#unproven.set(id, { generation, sinceMs: sinceMs + ms });
+  }
+
+  /** `isKnown`: whether this log has issued the version of the hello. */
+  helloReceived(link: ObservedChild, hello: Hello, isKnown: boolean, nowMs: number): void {
+    link.via = null;
+    link.isMissed = false;
+    link.session = hello.session;
+    link.sequence = 0;
+    link.version = isKnown ? hello.version : 0;
+    link.sentVersion = link.version;
+    link.sentLabels = null;
+    link.sentImageRetentionMs = undefined;
+    link.software = hello.software;
+    link.formation = hello.formation ?? null;
+    link.sentFormation = '';
+    link.gossipAddress = hello.gossipAddress ?? null;
+    link.sentGossip = null;
+    noteContents(link, hello.contents);
+    link.sentContents.clear();
+    for (const { digest, id } of link.contents.values()) link.sentContents.set(id, digest);
+    link.summary = hello.summary;
+    link.volumes = hello.volumes;
+    link.lastHeardMs = nowMs;
+    link.hasConnected = true;
+    const present = new Set(hello.instances.map(({ id }) => id));
+    for (const id of link.instances.keys()) if (!present.has(id)) link.instances.delete(id);
+    for (const instance of hello.instances) this.#storeReport(link, instance, nowMs);
+    for (const id of link.runs.keys()) if (!link.instances.has(id)) link.runs.delete(id);
+  }
+
+  /** The time is that of this machine, because the child's clock may differ. */
+  #storeReport(link: ObservedChild, report: InstanceReport, nowMs: number): void {
+    if (!this.#isInstance(report.id)) return;
+    if (report.isUnheard && link.instances.has(report.id)) return;
+    link.instances.set(report.id, report);
+    // A new version is proven from when all copies of the cluster have it.
+    if (!isReadyIn(report) || report.updateFailures !== undefined) link.runs.delete(report.id);
+    else if (link.runs.get(report.id)?.restarts !== report.restarts)
+      link.runs.set(report.id, { restarts: report.restarts, sinceMs: nowMs });
+  }
+
+  /** False if there is a gap (O3). */
+  reportReceived(link: ObservedChild, report: Report, nowMs: number): boolean {
+    if (report.sequence !== link.sequence + 1) return false;
+    link.sequence = report.sequence;
+    link.lastHeardMs = nowMs;
+    link.version = Math.max(link.version, report.version);
+    if (report.heartbeatMs !== undefined)
+      link.heartbeatMs = Math.max(report.heartbeatMs, link.sentHeartbeatMs);
+    if (report.summary) link.summary = report.summary;
+    if (report.formation) link.formation = report.formation;
+    if (report.volumes) link.volumes = report.volumes;
+    if (report.contents) noteContents(link, report.contents);
+    for (const instance of report.changed) this.#storeReport(link, instance, nowMs);
+    for (const id of report.gone) {
+      link.instances.delete(id);
+      link.runs.delete(id);
+    }
+    return true;
+  }
+
+  restartExpected(child: string, nowMs: number): void {
+    const link = this.children.get(child);
+    if (link) link.restartEndsMs = nowMs + limits.restartLeaseMs;
+  }
+
+  /** With this replica, or with another one. */
+  hasSession(child: string): boolean {
+    return typeof this.children.get(child)?.session === 'string';
+  }
+
+  /** The child's report about the instance, if it counts (O2). */
+  reportOf(instance: InstanceRecord): InstanceReport | null {
+    if (instance.child === null) return null;
+    const link = this.children.get(instance.child);
+    const report = link?.instances.get(instance.id);
+    return link && report && (instance.leaving !== null || link.version >= instance.since)
+      ? report
+      : null;
+  }
+
+  /** Whether clients can be sent to it. */
+  isReady(instance: InstanceRecord): boolean {
+    const report = this.reportOf(instance);
+    return instance.leaving === null && !instance.lost && report !== null && isReadyIn(report);
+  }
+
+  /** Whether it has been ready for long enough that the instance it replaces may stop. */
+  isProven(instance: InstanceRecord, provenAfterMs: number, nowMs: number): boolean {
+    const { runs, version = 0 } = this.children.get(instance.child ?? '') ?? {};
+    const run = runs?.get(instance.id);
+    const isPresent = version >= (instance.updatedSince ?? 0);
+    return this.isReady(instance) && isPresent && !!run && nowMs - run.sinceMs >= provenAfterMs;
+  }
+
+  /**
+   * Since when the instance has failed to stay ready for `provenAfterMs`; `nowMs` if it has not.
+   * Time without a connection to its child does not count.
+   */
+  unprovenSinceMs(instance: InstanceRecord, provenAfterMs: number, nowMs: number): number {
+    const { child, generation, id } = instance;
+    const isAway = child !== null && !this.hasSession(child);
+    if (isAway || this.isProven(instance, provenAfterMs, nowMs)) {
+      this.#unproven.delete(id);
+      return nowMs;
+    }
+    const known = this.#unproven.get(id);
+    const sinceMs = known?.generation === generation ? Math.min(known.sinceMs, nowMs) : nowMs;
+    this.#unproven.set(id, { generation, sinceMs });
+    return sinceMs;
+  }
+
+  /** Whether the child has confirmed that a stopped instance is gone. */
+  isGone(instance: InstanceRecord): boolean {
+    if (instance.child === null) return true;
+    const link = this.children.get(instance.child);
+    return (
+      link !== undefined &&
+      link.session !== null &&
+      link.version >= instance.since &&
+      !link.instances.has(instance.id)
+    );
+  }
+
+  refused({ id, since }: InstanceRecord, child: string, reason: string, nowMs: number): void {
+    const byChild = this.#refusals.get(id) ?? new Map<string, AssignmentRefusal>();
+    const before = byChild.get(child);
+    if (before?.since === since) return;
+    const count = (before?.count ?? 0) + 1;
+    const pauseMs = backOffMs(count - 1, REFUSAL_PAUSE_MS, UNCHANGED_PAUSE_MAX_MS);
+    const ignoreChangesUntilMs = nowMs + Math.min(pauseMs, REFUSAL_PAUSE_MAX_MS);
+    byChild.set(child, { reason, since, count, untilMs: nowMs + pauseMs, ignoreChangesUntilMs });
+    this.#refusals.set(id, byChild);
+  }
+
+  /** The children that have refused the instance and are still in their pause, with the reasons. */
+  refusalsOf(
+    instance: string,
+    nowMs: number,
+  ): { readonly child: string; readonly reason: string; readonly untilMs: number }[] {
+    return [...(this.#refusals.get(instance) ?? [])]
+      .filter(([, refusal]) => refusal.untilMs > nowMs)
+      .map(([child, { reason, untilMs }]) => ({ child, reason, untilMs }));
+  }
+
+  /** The free resources of the child have changed, so it may accept what it has refused. */
+  roomChanged(child: string, nowMs: number): void {
+    for (const byChild of this.#refusals.values()) {
+      const refusal = byChild.get(child);
+      if (refusal)
+        refusal.untilMs = Math.min(refusal.untilMs, Math.max(nowMs, refusal.ignoreChangesUntilMs));
+    }
+  }
+
+  /** Whether any pause after a refusal has ended since the last call. */
+  refusalsExpired(nowMs: number): boolean {
+    let expired = false;
+    for (const byChild of this.#refusals.values()) {
+      for (const refusal of byChild.values())
+        expired ||= refusal.untilMs > this.#refusalsCheckedMs && refusal.untilMs <= nowMs;
+    }
+    this.#refusalsCheckedMs = nowMs;
+    return expired;
+  }
+
+  /** What this replica reports to the others about the children that it serves. */
+  peerReport(nowMs: number): PeerReport {
+    const own = [...this.children].filter(
+      ([, link]) => link.via === null && link.session !== null && link.summary !== null,
+    );
+    const summaries = own.flatMap(([, { summary }]) => summary ?? []);
+    const nodes = summaries.reduce((sum, summary) => sum + summary.nodes, 0);
+    return {
+      load:
+        nodes === 0
+          ? 0
+          : summaries.reduce((sum, summary) => sum + summary.load * summary.nodes, 0) / nodes,
+      children: own.flatMap(([name, link]) => {
+        const { formation, gossipAddress, session, software, summary, version } = link;
+        if (session === null || summary === null) return [];
+        return [
+          {
+            ...{ name, session, software, version, summary },
+            instances: [...link.instances.values()],
+            runningForMs: Object.fromEntries(
+              [...link.runs].map(([id, { sinceMs }]) => [id, Math.max(0, nowMs - sinceMs)]),
+            ),
+            heardAgoMs: Math.max(0, nowMs - link.lastHeardMs),
+            ...(formation ? { formation } : {}),
+            ...(link.volumes ? { volumes: [...link.volumes] } : {}),
+            ...(gossipAddress ? { gossipAddress } : {}),
+            ...(link.contents.size > 0 ? { contents: [...link.contents.values()] } : {}),
+          },
+        ];
+      }),
+    };
+  }
+
+  /** O4. `isMember`: whether a child of this name exists. Returns whether anything was new. */
+  peerReported(
+    peer: string,
+    report: PeerReport,
+    nowMs: number,
+    isMember: (name: string) => boolean,
+  ): boolean {
+    let isNews = false;
+    const there = new Set<string>();
+    for (const child of report.children) {
+      if (!isMember(child.name)) continue;
+      there.add(child.name);
+      const link = this.getOrCreate(child.name, nowMs);
+      const heardMs = nowMs - child.heardAgoMs;
+      if (link.via === null && link.session !== null && link.lastHeardMs >= heardMs) continue;
+      isNews = true;
+      link.via = peer;
+      link.isMissed = false;
+      link.session = child.session;
+      link.software = child.software;
+      link.version = child.version;
+      link.sentVersion = child.version;
+      link.summary = child.summary;
+      link.volumes = child.volumes;
+      link.formation = child.formation ?? null;
+      link.gossipAddress = child.gossipAddress ?? null;
+      noteContents(link, child.contents);
+      link.lastHeardMs = heardMs;
+      link.heartbeatMs = heartbeatMsFor(this.children.size, link.heartbeatMs);
+      link.hasConnected = true;
+      link.instances.clear();
+      link.runs.clear();
+      for (const instance of child.instances) {
+        if (!this.#isInstance(instance.id)) continue;
+        link.instances.set(instance.id, instance);
+        const runningForMs = child.runningForMs[instance.id];
+        if (isReadyIn(instance) && runningForMs !== undefined)
+          link.runs.set(instance.id, {
+            restarts: instance.restarts,
+            sinceMs: nowMs - runningForMs,
+          });
+      }
+    }
+    for (const [name, link] of this.children) {
+      if (link.via !== peer || there.has(name) || link.session === null) continue;
+      link.session = null;
+      link.lastHeardMs = nowMs;
+      link.heartbeatMs = HEARTBEAT_MS;
+      isNews = true;
+    }
+    this.#loads.set(peer, report.load);
+    return isNews;
+  }
+
+  /** O4. */
+  refreshViaPeers(connected: ReadonlySet<string>, nowMs: number): void {
+    for (const link of this.children.values())
+      if (link.via !== null && link.session !== null && connected.has(link.via))
+        link.lastHeardMs = nowMs;
+  }
+
+  /**
+   * O4. `isComplete`: all replicas have voted, so a child that is missing now has no session with
+   *     any of them.
+   */
+  takenOver(connected: ReadonlySet<string>, lastGoneAtMs: number, isComplete: boolean): void {
+    for (const link of this.children.values()) {
+      const isSpokenOf = link.session !== null && (link.via === null || connected.has(link.via));
+      if (isSpokenOf) link.isMissed = false;
+      else if (!link.isMissed) {
+        link.lastHeardMs = Math.max(link.lastHeardMs, lastGoneAtMs);
+        link.isMissed = isComplete;
+      }
+    }
+  }
+
+  /** The last load that the peer has reported, or 0. */
+  loadOf(peer: string): number {
+    return this.#loads.get(peer) ?? 0;
+  }
+
+  forgetInstance(instance: string): void {
+    this.#refusals.delete(instance);
+    this.#unproven.delete(instance);
+  }
+
+  forgetChild(child: string): void {
+    this.children.delete(child);
+  }
+}
+
+function noteContents(link: ObservedChild, reports: Hello['contents'] = []): void {
+  link.contents = new Map(reports.map((report) => [report.id, report]));
+}
+
+function isReadyIn({ state, ready }: InstanceReport): boolean {
+  return state === 'RUNNING' && ready !== false;
+}

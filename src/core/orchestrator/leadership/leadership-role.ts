@@ -1,0 +1,40 @@
+/**
+ * How the replicas of an orchestrator share its work. Either the leader does all of it (standing
+ * leadership, ADR 0010), or each replica serves children of its own, and the group has a leader
+ * only while there is something to decide (leadership on demand, ADR 0013).
+ *
+ *  I5. Only a replica that serves has sessions with children, and only one replica has the session
+ *      with the parent. To serve is to accept sessions of children.
+ */
+import type { Leadership } from '../../model/messages/leadership.ts';
+import type { PeerReport } from '../../model/messages/peer-report.ts';
+
+export interface LeadershipRole {
+  /** Whether children may have their sessions with this replica. */
+  readonly isServing: boolean;
+  /** Whether this replica keeps what children report. */
+  readonly isObserving: boolean;
+  /** URLs of replicas for the children, in the order in which a child should try them. */
+  orchestrators(): readonly string[];
+  leadershipChanged(before: Leadership): void;
+
+  // What follows concerns leadership on demand alone.
+
+  /**
+   * The replica that should lead next while the group is quiesced. Null if that is this replica, or
+   * if any may.
+   */
+  readonly preferredLeader?: string | null;
+  /** A snapshot has replaced the state, and all observations are gone. */
+  stateRestored?(): void;
+  /** An entry of the log has added or changed a child. */
+  childChanged?(child: string): void;
+  /** Called after each input while this replica does not lead. */
+  requestLeadIfNeeded?(): void;
+  /** Children that are connected to other replicas are not silent while these are connected. */
+  refreshChildrenOfPeers?(): void;
+  /** Asks for leadership if no replica has the session with the parent. */
+  requestLeadForParent?(): void;
+  peerReported?(peer: string, report: PeerReport): void;
+  peersConnected?(peers: ReadonlySet<string>): void;
+}

@@ -1,0 +1,145 @@
+/**
+ * Leadership on demand: every voter serves children of its own, and reports what it observes to the
+ * others (O4). A replica that finds something to decide asks for the lead. The votes bring what the
+ * other replicas have observed.
+ *
+ * While the group is quiesced, the replica that led last keeps the session with the parent.
+ */
+
+import type { ReconcileQueue } from '../../../services/reconcile/core/reconcile-queue.ts';
+import type { Leadership } from '../../model/messages/leadership.ts';
+import type { PeerReport } from '../../model/messages/peer-report.ts';
+import type { OrchestratorContext } from '../context.ts';
+import type { ParentSession } from '../parent/parent-session.ts';
+import type { Rounds } from '../rounds.ts';
+import type { LeadershipRole } from './leadership-role.ts';
+
+export interface OnDemandRoleComponents {
+  readonly context: OrchestratorContext;
+  readonly parent: ParentSession;
+  readonly queue: ReconcileQueue;
+  readonly rounds: readonly Rounds[];
+}
+
+export class OnDemandRole implements LeadershipRole {
+  readonly isObserving = true;
+  readonly #components: OnDemandRoleComponents;
+  readonly #context: OrchestratorContext;
+  /** Names of the replicas that this one is connected with. */
+  #peers: ReadonlySet<string> = new Set();
+  /** When the last of these connections ended. */
+  #peerLostAtMs = 0;
+  /** This replica has asked for the lead, and the group has no leader yet. */
+  #isRequesting = false;
+
+  constructor(components: OnDemandRoleComponents) {
+    this.#components = components;
+    this.#context = components.context;
+  }
+
+  /** A learner does not serve. */
+  get isServing(): boolean {
+    const { init, leadership, state } = this.#context;
+    return leadership.leads || state.replicas.get(init.replica?.id ?? '')?.role !== 'learner';
+  }
+
+  get preferredLeader(): string | null {
+    const { init, leadership, state } = this.#context;
+    const { quiescedLeader = null } = leadership;
+    if (state.upstream === null || quiescedLeader === null || quiescedLeader === init.replica?.name)
+      return null;
+    return this.#peers.has(quiescedLeader) ? quiescedLeader : null;
+  }
+
+  /** This replica first, then the other voters. */
+  orchestrators(): readonly string[] {
+    const { init, state } = this.#context;
+    const rank = (name: string): number => (name === init.replica?.name ? 0 : 1);
+    const voters = [...state.replicas.values()].filter(({ role }) => role === 'voter');
+    return voters.sort((a, b) => rank(a.name) - rank(b.name)).map(({ url }) => url);
+  }
+
+  leadershipChanged(before: Leadership): void {
+    const { leadership, observingSinceMs } = this.#context;
+    this.#isRequesting = false;
+    this.#components.queue.touchWaiting();
+    if (observingSinceMs === 0) this.#context.beginObserving();
+    if (leadership.leads && !before.leads) this.#takeOver(leadership.votes ?? []);
+  }
+
+  stateRestored(): void {
+    if (this.#context.observingSinceMs !== 0) this.#context.beginObserving();
+  }
+
+  /**
+   * A new child may connect to another replica. Its silence begins here too. If that replica and
+   * the child fail before the first report, the loss is still noticed.
+   */
+  childChanged(child: string): void {
+    const { nowMs, observations, observingSinceMs, state } = this.#context;
+    if (observingSinceMs !== 0 && state.children.has(child)) observations.getOrCreate(child, nowMs);
+  }
+
+  /** What this replica decides as the leader depends on what the votes bring. */
+  requestLeadIfNeeded(): void {
+    if (this.#isRequesting) return;
+    const { parent, rounds } = this.#components;
+    const mayLead = this.#context.leadership.leader === null && this.preferredLeader === null;
+    if (!parent.hasDesiredUpdates && !(mayLead && rounds.some((one) => one.isAnyDue))) return;
+    this.#isRequesting = true;
+    this.#context.emit({ type: 'wantLeadership' });
+  }
+
+  refreshChildrenOfPeers(): void {
+    this.#context.observations.refreshViaPeers(this.#peers, this.#context.nowMs);
+  }
+
+  requestLeadForParent(): void {
+    const { leadership, nowMs, state } = this.#context;
+    const isKept =
+      state.upstream === null ||
+      !this.#components.parent.checkLeaderNeed(nowMs, this.preferredLeader !== null);
+    // The leader asks too: the group would quiesce, and the leader would stop dialling the parent.
+    if (!isKept && !leadership.leads) this.#isRequesting = true;
+    if (!isKept || this.#isRequesting) this.#context.emit({ type: 'wantLeadership' });
+  }
+
+  peerReported(peer: string, report: PeerReport): void {
+    const { feed, nowMs, observations, readings, state, uses } = this.#context;
+    uses.peerReported(report);
+    const isMember = (name: string): boolean => state.children.has(name);
+    for (const child of report.children)
+      if (isMember(child.name)) readings.reported(child.name, child, nowMs);
+    if (!observations.peerReported(peer, report, nowMs, isMember)) return;
+    feed.childrenChanged(nowMs);
+    feed.nodeContentsChanged();
+    feed.capacityFreed();
+    for (const { name } of report.children) {
+      if (!isMember(name)) continue;
+      feed.childChanged(name);
+      for (const instance of state.instancesOn(name)) {
+        feed.serviceChanged(instance.service);
+        feed.instanceChanged(instance.id);
+      }
+    }
+  }
+
+  peersConnected(peers: ReadonlySet<string>): void {
+    this.refreshChildrenOfPeers(); // for the time until now
+    const { feed, nowMs } = this.#context;
+    for (const peer of this.#peers) if (!peers.has(peer)) this.#peerLostAtMs = nowMs;
+    this.#peers = peers;
+    feed.childrenChanged(nowMs);
+    feed.capacityFreed();
+  }
+
+  /** O4. Corrects the silence of children that no connected replica reports. */
+  #takeOver(votes: readonly string[]): void {
+    const { feed, nowMs, observations, state } = this.#context;
+    const isComplete = [...state.replicas.values()].every(
+      ({ name, role }) => role === 'learner' || votes.includes(name),
+    );
+    observations.takenOver(this.#peers, this.#peerLostAtMs, isComplete);
+    feed.childrenChanged(nowMs);
+  }
+}

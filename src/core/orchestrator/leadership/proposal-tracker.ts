@@ -1,0 +1,152 @@
+/**
+ * Entries that this replica has proposed and that the log has not committed or dropped yet, with
+ * the clients and the parent that wait for them.
+ */
+
+import { type AuditFacts, senderOfJoin } from '../../../features/audit/core/apply-audited.ts';
+import type { Sender } from '../../../features/audit/core/schema.ts';
+import { must } from '../../base/assert.ts';
+import { isEqual } from '../../base/equal.ts';
+import {
+  type Feature,
+  featuresForRequest,
+  hasFeature,
+  ownFeatures,
+  withFeatures,
+} from '../../model/features.ts';
+import type { OrchestratorContext } from '../context.ts';
+import type { OrchestratorInput } from '../contract.ts';
+import type { ParentSession } from '../parent/parent-session.ts';
+import type { RequestAnswer } from '../state/changes.ts';
+import { type Command, encodeCommand } from '../state/commands.ts';
+
+type ReceivedRequest = Extract<OrchestratorInput, { type: 'requestReceived' }>;
+
+/**
+ * A replica that has lost the lead answers its clients after this time. A new leader tells it much
+ * sooner what became of their requests.
+ */
+const UNANSWERED_MS = 2_000;
+
+const OUTCOME_UNKNOWN =
+  'this replica has lost the lead, and cannot say whether it was done: send the request again with the same Idempotency-Key';
+
+export class ProposalTracker {
+  readonly #context: OrchestratorContext;
+  #next = 1;
+  /** Tickets of clients' requests, by proposal. */
+  readonly #tickets = new Map<number, number>();
+  readonly #fromParent = new Set<number>();
+  #lostLeadAtMs = 0;
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+  }
+
+  propose(command: Command): number {
+    const proposal = this.#next++;
+    const data = encodeCommand({ atMs: this.#context.nowMs, command });
+    this.#context.emit({ type: 'propose', proposal, data });
+    return proposal;
+  }
+
+  /** The first entries of a new log. */
+  proposeFounding(): void {
+    const { init, state } = this.#context;
+    if (state.epoch === '')
+      this.propose({ type: 'initialise', epoch: init.epoch, name: init.name });
+    const software = withFeatures(init.software);
+    if (init.replica && state.replicas.size === 0)
+      this.propose({ type: 'foundGroup', replica: { ...init.replica, software } });
+  }
+
+  proposeRequest({ idempotencyKey, request, sender, ticket }: ReceivedRequest): void {
+    for (const feature of featuresForRequest(request)) {
+      const outdated = this.#replicasWithout(feature);
+      if (outdated.length === 0) continue;
+      const what = `no release that supports ${feature} is reported by ${outdated.join(' and ')}`;
+      const error = { code: 'upgrade_needed', what, details: [] } as const;
+      this.#context.emit({ type: 'answer', ticket, answer: { ok: false, error } });
+      return;
+    }
+    const hasVersions = this.#replicasWithout('releases').length === 0;
+    const [actor, audit] = [sender?.name, this.#auditFactsOf(sender ?? senderOfJoin(request))];
+    const command = {
+      type: 'request',
+      request,
+      idempotencyKey,
+      actor,
+      hasVersions,
+      audit,
+    } as const;
+    this.#tickets.set(this.propose(command), ticket);
+  }
+
+  /** What the parent wants. */
+  proposeFromParent(parent: ParentSession): void {
+    for (const orders of parent.takeAccess())
+      this.#fromParent.add(this.propose({ type: 'parentAccess', ...orders }));
+    for (const orders of parent.takeContents())
+      this.#fromParent.add(this.propose({ type: 'parentContents', ...orders }));
+    const ports = parent.takePublished();
+    if (ports && !isEqual(ports, this.#context.state.parentPublished))
+      this.#fromParent.add(this.propose({ type: 'parentPublished', ports }));
+    for (const update of parent.takeDesiredUpdates())
+      this.#fromParent.add(this.propose({ type: 'parentDesired', ...update }));
+    const steps = parent.takeTaskOrders().map((orders) => ({ do: 'obey', orders }) as const);
+    if (steps.length > 0) this.#fromParent.add(this.propose({ type: 'tasks', steps }));
+  }
+
+  committed(proposal: number, answer: RequestAnswer | null): void {
+    this.#fromParent.delete(proposal);
+    const ticket = this.#takeTicket(proposal);
+    if (ticket === undefined) return;
+    this.#context.emit({ type: 'answer', ticket, answer: must(answer, 'answer of a request') });
+    this.#context.feed.capacityFreed(); // the request may have uncordoned or added a child
+  }
+
+  dropped(proposal: number, reason: string): void {
+    // The parent sends its desired state again in a new session.
+    if (this.#fromParent.delete(proposal)) this.#context.emit({ type: 'restartUplink', reason });
+    const ticket = this.#takeTicket(proposal);
+    if (ticket !== undefined) this.#refuse(ticket, reason);
+  }
+
+  leadLost(): void {
+    this.#lostLeadAtMs = this.#context.nowMs;
+  }
+
+  /** A replica that is cut off may never learn the outcome. Its clients should ask another one. */
+  timePassed(): void {
+    const { leadership, nowMs } = this.#context;
+    if (leadership.leads || nowMs - this.#lostLeadAtMs < UNANSWERED_MS) return;
+    for (const ticket of this.#tickets.values()) this.#refuse(ticket, OUTCOME_UNKNOWN);
+    this.#tickets.clear();
+  }
+
+  /** This replica counts with what it can do, even if its announcement is not committed yet. */
+  #replicasWithout(feature: Feature): readonly string[] {
+    const { init, state } = this.#context;
+    const others = [...state.replicas.values()]
+      .filter(({ id, software = '' }) => id !== init.replica?.id && !hasFeature(software, feature))
+      .map(({ name }) => name);
+    if (ownFeatures(init.software).includes(feature)) return others;
+    return [init.replica?.name ?? init.name, ...others];
+  }
+
+  #auditFactsOf(sender: Sender | undefined): AuditFacts | undefined {
+    if (sender === undefined || this.#replicasWithout('access').length > 0) return undefined;
+    return { sender, tip: this.#context.state.audit.tip };
+  }
+
+  #takeTicket(proposal: number): number | undefined {
+    const ticket = this.#tickets.get(proposal);
+    this.#tickets.delete(proposal);
+    return ticket;
+  }
+
+  #refuse(ticket: number, what: string): void {
+    const error = { code: 'unavailable', what, details: [] } as const;
+    this.#context.emit({ type: 'answer', ticket, answer: { ok: false, error } });
+  }
+}

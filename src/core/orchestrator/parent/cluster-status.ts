@@ -1,0 +1,396 @@
+/**
+ * What a cluster reports to its parent. To the parent the cluster is a node, so there is one report
+ * for each of the parent's instances, and the merged summary of the children. A report that has not
+ * changed stays the same object, which lets the session find changes quickly.
+ */
+
+import type { FormationReport } from '../../../features/micro-clouds/core/formation.ts';
+import { formationReport } from '../../../features/micro-clouds/core/orchestrator/child-formations.ts';
+import type { ClusterGossip } from '../../../features/micro-clouds/core/orchestrator/cluster-gossip.ts';
+import type { ParentReports } from '../../../features/tasks/core/parent-reports.ts';
+import { copiesForParent } from '../../../services/connections/core/used-services.ts';
+import { explainNoPlace, isForEachPlace } from '../../../services/reconcile/core/places.ts';
+import { assignmentOf } from '../../../services/reconcile/core/services.ts';
+import {
+  canProgress,
+  explainUnavailable,
+  isAvailable,
+} from '../../../services/rollouts/core/availability.ts';
+import { clusterUsage } from '../../../services/self-organising/core/cluster-usage.ts';
+import {
+  isUpdatingCopies,
+  progressOfCopies,
+} from '../../../services/self-organising/core/copy-updates.ts';
+import type { UserContext } from '../../../services/self-organising/core/user-context.ts';
+import { WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
+import { must } from '../../base/assert.ts';
+import { isEqual } from '../../base/equal.ts';
+import { limits } from '../../base/limits/limits.ts';
+import type { InstanceState } from '../../model/instance-state.ts';
+import { type InstanceReport, NO_ROOM, reportedReason } from '../../model/messages/messages.ts';
+import type { ContentsReport } from '../../model/messages/node-contents.ts';
+import type { ServiceSpec } from '../../model/spec/service.ts';
+import { isLackOfRoom } from '../../placement/explain.ts';
+import type { Candidate } from '../../placement/requirement.ts';
+import { copiesOf } from '../../quotas/allowed-copies.ts';
+import type { ChildStatus } from '../../uplink/uplink-session.ts';
+import { progressOf } from '../children/node-contents.ts';
+import type { OrchestratorInit } from '../contract.ts';
+import type { ChangeFeed } from '../state/change-feed.ts';
+import type { InstanceRecord, ServiceRecord } from '../state/records.ts';
+import type { OrchestratorState } from '../state/state.ts';
+import { endpointsOf, nodePath, stateOf, type ViewContext } from '../views/views.ts';
+import { ClusterSummary } from './cluster-summary.ts';
+
+export interface ClusterStatusComponents {
+  readonly init: Pick<OrchestratorInit, 'replica'>;
+  readonly feed: ChangeFeed;
+  readonly state: OrchestratorState;
+  readonly users: UserContext;
+  readonly parentTasks: ParentReports;
+  readonly gossip: ClusterGossip;
+}
+
+export class ClusterStatus {
+  readonly #reports = new Map<string, InstanceReport>();
+  readonly #touched = new Set<string>();
+  readonly #users: UserContext;
+  readonly #tasks: ParentReports;
+  /** The id of this replica. */
+  readonly #self: string | undefined;
+  readonly #gossip: ClusterGossip;
+  readonly #summary = new ClusterSummary();
+  /** Services with an instance for each place, whose progress a large cluster reports later. */
+  readonly #collected = new Set<string>();
+  #progressAtMs = Number.NEGATIVE_INFINITY;
+  /** Of the desired state, at the last status. */
+  #version = 0;
+  #epoch = '';
+  /** Counts the changes of `#reports`. */
+  #revision = 0;
+  #formation: FormationReport | undefined;
+  #contents: readonly ContentsReport[] | undefined;
+  #hasNewContents = true;
+
+  constructor({ feed, gossip, init, parentTasks, state, users }: ClusterStatusComponents) {
+    this.#users = users;
+    this.#tasks = parentTasks;
+    this.#gossip = gossip;
+    this.#self = init.replica?.id;
+    feed.subscribe({
+      serviceChanged: (key) => {
+        this.#touched.add(key);
+        this.#summary.capacityChanged();
+      },
+      // Its siblings may have changed, to which users were moved.
+      serviceDue: (key) => this.#touched.add(key),
+      refusalsChanged: (service) => this.#touched.add(service),
+      serviceRemoved: (key) => this.#touched.add(key),
+      childChanged: (name) => {
+        this.#summary.capacityChanged();
+        // A cordon or a lost link can defer an update.
+        for (const instance of state.instancesOn(name))
+          if (isForEachPlace(state.specOf(instance))) this.#touched.add(instance.service);
+      },
+      sessionsChanged: () => {
+        this.#hasNewContents = true;
+        this.touchAll(state);
+      },
+      nodeContentsChanged: () => {
+        this.#hasNewContents = true;
+      },
+    });
+  }
+
+  touchAll(state: OrchestratorState): void {
+    for (const service of state.services.values())
+      if (service.owner === 'parent') this.#touched.add(service.key);
+  }
+
+  sessionOpened(): void {
+    this.#summary.sessionOpened();
+    this.#progressAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /**
+   * `settled`: whether enough nodes have connected for the cluster to refuse an instance.
+   * `candidates` is called only when the summary may have changed.
+   */
+  status(
+    context: ViewContext,
+    settled: boolean,
+    candidates: () => readonly Candidate[],
+  ): ChildStatus {
+    const { epoch = '', version = 0 } = context.state.upstream ?? {};
+    const hasNewVersion = version !== this.#version || epoch !== this.#epoch;
+    this.#epoch = epoch;
+    this.#version = version;
+    if (hasNewVersion) this.#summary.versionChanged();
+    this.#refreshReports(context, settled, hasNewVersion);
+    return {
+      epoch,
+      version,
+      summary: this.#summary.current(context.nowMs, settled, () => ({
+        candidates: candidates(),
+        hasUnknown: hasUnknownChild(context),
+      })),
+      instancesRevision: this.#revision,
+      instances: this.#reports,
+      formation: this.#refreshFormation(context),
+      contents: this.#refreshContents(context),
+      published: context.published.closedForParent,
+      publishedAt: context.published.addresses.forParent,
+      volumes: context.state.volumes.ids.forParent,
+      tasks: this.#tasks.reports,
+      readings: context.readings.forParent,
+    };
+  }
+
+  #refreshReports(context: ViewContext, settled: boolean, hasNewVersion: boolean): void {
+    const { nowMs, state } = context;
+    // With a new version, an old report would count as one about the new program (O2).
+    const isCollecting = !hasNewVersion && this.#summary.hasToWait(this.#progressAtMs, nowMs);
+    if (!isCollecting && this.#collected.size > 0) {
+      for (const key of this.#collected) this.#touched.add(key);
+      this.#collected.clear();
+    }
+    if (this.#touched.size === 0) return;
+    for (const key of this.#touched) {
+      if (!key.startsWith('parent:')) continue;
+      const service = state.services.get(key);
+      const spec = service?.specs.get(service.generation);
+      const isProgress = spec !== undefined && isForEachPlace(spec);
+      if (isProgress && isCollecting) this.#collected.add(key);
+      else this.#refresh(key, context, settled);
+      if (isProgress && !isCollecting) this.#progressAtMs = nowMs;
+    }
+    this.#touched.clear();
+  }
+
+  #refreshContents(context: ViewContext): readonly ContentsReport[] | undefined {
+    if (!this.#hasNewContents) return this.#contents;
+    this.#hasNewContents = false;
+    const all = [...context.state.parentContents.values()];
+    const fresh = all.map((one) => ({
+      ...{ id: one.id, digest: one.digest },
+      ...progressOf(context, one),
+    }));
+    if (!isEqual(fresh, this.#contents ?? [])) this.#contents = fresh;
+    return this.#contents;
+  }
+
+  #refreshFormation(context: ViewContext): FormationReport | undefined {
+    const fresh = formationReport(context, this.#gossip, this.#self);
+    if (!isEqual(fresh, this.#formation)) this.#formation = fresh;
+    return this.#formation;
+  }
+
+  #refresh(key: string, context: ViewContext, settled: boolean): void {
+    const service = context.state.services.get(key);
+    if (!service) {
+      this.#reports.delete(key.slice('parent:'.length));
+      this.#revision += 1;
+      return;
+    }
+    const id = assignmentOf(service);
+    const before = this.#reports.get(id);
+    const report = upwardReport(service, context, settled);
+    const usage = clusterUsage(service, context, this.#users);
+    const readyCopies = copiesForParent(context, service);
+    const fresh = {
+      ...report,
+      ...(usage ? { usage } : {}),
+      ...(readyCopies ? { readyCopies } : {}),
+      ...(isUnheard(service, context) ? { isUnheard: true as const } : {}),
+    };
+    const isSame = before?.state === fresh.state && before.ready === fresh.ready;
+    const sinceMs = isSame ? before.sinceMs : context.nowMs;
+    if (before && sameReport(before, fresh)) return;
+    this.#reports.set(id, { ...fresh, sinceMs });
+    this.#revision += 1;
+  }
+}
+
+function hasUnknownChild({ observations, state }: ViewContext): boolean {
+  for (const [name, { record }] of state.children)
+    if (!record.isFree && !observations.children.get(name)?.summary) return true;
+  return false;
+}
+
+function sameReport(a: InstanceReport, b: Omit<InstanceReport, 'sinceMs'>): boolean {
+  return JSON.stringify({ ...a, sinceMs: 0 }) === JSON.stringify({ ...b, sinceMs: 0 });
+}
+
+/** Whether a copy may run at a child that has not connected since this orchestrator started. */
+function isUnheard({ key }: ServiceRecord, { observations, state }: ViewContext): boolean {
+  const kept = state.instancesOf(key).filter(({ leaving, lost }) => leaving === null && !lost);
+  const hasConnected = (child: string) => observations.children.get(child)?.hasConnected ?? false;
+  return (
+    kept.some(({ child }) => child !== null && !hasConnected(child)) &&
+    !kept.some((one) => observations.isReady(one))
+  );
+}
+
+/** If no copy of an instance is ready: the order in which the state of one stands for all. */
+const UPWARD_RANK: readonly InstanceState[] = [
+  'RUNNING',
+  'MIGRATING',
+  'STARTING',
+  'FAILED',
+  'SCHEDULED_NODE',
+  'SCHEDULED_CLUSTER',
+  'REFUSED',
+  'REQUESTED',
+  'LOST',
+];
+
+type PlacesReport = Pick<
+  InstanceReport,
+  'state' | 'reason' | 'endpoints' | 'restarts' | 'isDeferred' | 'updateFailures'
+>;
+
+/**
+ * The report about an assignment with an instance for each place. Instances on offline or cordoned
+ * children do not count, because a rollout must not wait for them.
+ */
+function stateOfPlaces(
+  { generation, key, specs }: ServiceRecord,
+  context: ViewContext,
+): PlacesReport {
+  const { observations, state } = context;
+  const kept = state.instancesOf(key).filter(({ leaving }) => leaving === null);
+  if (kept.length === 0) return stateWithoutInstances(must(specs.get(generation), 'spec'), context);
+  const isPresent = (instance: InstanceRecord) => instance.generation === generation;
+  const isDone = (one: InstanceRecord) =>
+    isPresent(one) && observations.isReady(one) && !observations.reportOf(one)?.isDeferred;
+  const here = kept.filter(
+    ({ child, lost }) => !lost && (child === null || observations.hasSession(child)),
+  );
+  const endpoints = here.flatMap((one) => endpointsOf(one, context)).slice(0, limits.ports);
+  const active = here.filter((one) => canProgress(context, one, isPresent(one)));
+  const unready = active.filter((one) => !isDone(one));
+  // Its successor says more than an instance that waits to be replaced.
+  const first = unready.find(isPresent) ?? unready[0];
+  if (!first) {
+    const deferred = here.find((one) => !isDone(one)) ?? (here.length === 0 ? kept[0] : undefined);
+    const done = { state: 'RUNNING', reason: '', endpoints, restarts: 0 } as const;
+    return deferred ? { ...done, ...stateOfDeferred(deferred, kept, isPresent, context) } : done;
+  }
+  const problem = stateOf(first, context).reason;
+  const report = observations.reportOf(first);
+  const { length: count } = active.filter(({ id }) => state.successorOf(id) === null);
+  const said = `${active.length - unready.length} of ${count} instances are ready`;
+  return {
+    state: report?.state === 'FAILED' ? 'FAILED' : 'STARTING',
+    reason: reportedReason(problem ? `${said}; ${first.id}: ${problem}` : said),
+    endpoints,
+    // The parent takes back a version whose instances fail again and again.
+    restarts: report?.restarts ?? 0,
+  };
+}
+
+function stateWithoutInstances(spec: ServiceSpec, context: ViewContext): PlacesReport {
+  const blank = { state: 'SCHEDULED_CLUSTER', restarts: 0 } as const;
+  const names = [...context.state.children.keys()];
+  const unavailable = names.find((name) => !isAvailable(context, name));
+  if (unavailable === undefined) return { ...blank, endpoints: [], reason: explainNoPlace(spec) };
+  const reason = explainUnavailable(context, unavailable);
+  return { ...blank, endpoints: [], reason, isDeferred: true };
+}
+
+/** Nothing can change until the child of `waiting` is available again. */
+function stateOfDeferred(
+  waiting: InstanceRecord,
+  kept: readonly InstanceRecord[],
+  isPresent: (instance: InstanceRecord) => boolean,
+  context: ViewContext,
+): Omit<PlacesReport, 'endpoints' | 'restarts'> {
+  const child = waiting.child ?? (waiting.place || kept.find((one) => one.child)?.child);
+  const own = stateOf(waiting, context);
+  const isChildAway = child && !isAvailable(context, child);
+  const isRunning = kept.some((one) => context.observations.isReady(one));
+  const isLost =
+    kept.every((one) => one.lost || one.child === null) && kept.some((one) => one.lost);
+  const isUpdating = !isPresent(waiting) || isUpdatingCopies(waiting, context.observations);
+  return {
+    state: isRunning ? 'RUNNING' : isLost ? 'LOST' : own.state === 'FAILED' ? 'FAILED' : 'STARTING',
+    reason: reportedReason(isChildAway ? explainUnavailable(context, child) : own.reason),
+    isDeferred: true,
+    ...(isUpdating ? { updateFailures: 0 } : {}),
+  };
+}
+
+/** Among the copies in all places. The reason names the copy and its node. */
+function newestFailure(
+  { key }: ServiceRecord,
+  context: ViewContext,
+): Pick<InstanceReport, 'lastFailure'> {
+  let lastFailure: InstanceReport['lastFailure'];
+  for (const copy of context.state.instancesOf(key)) {
+    const { atMs = 0, reason } = context.observations.reportOf(copy)?.lastFailure ?? {};
+    if (atMs > (lastFailure?.atMs ?? 0))
+      lastFailure = { atMs, reason: reportedReason(`${copy.id} on ${copy.child}: ${reason}`) };
+  }
+  return { lastFailure };
+}
+
+/**
+ * The report about one instance of the parent: that of its best copy in this cluster. `settled`:
+ * whether enough nodes have connected for the cluster to refuse it.
+ */
+function upwardReport(
+  service: ServiceRecord,
+  context: ViewContext,
+  settled: boolean,
+): Omit<InstanceReport, 'sinceMs'> {
+  const blank = { id: assignmentOf(service), node: '', endpoints: [], restarts: 0, exitCode: null };
+  if (service.deleting) return { ...blank, state: 'STOPPING', reason: '' };
+  const spec = must(service.specs.get(service.generation), 'present spec');
+  if (isForEachPlace(spec))
+    return {
+      ...blank,
+      ...stateOfPlaces(service, context),
+      ...newestFailure(service, context),
+      copies: copiesOf(service, context),
+    };
+  const best = context.state
+    .instancesOf(service.key)
+    .filter((instance) => instance.leaving === null)
+    .map((instance) => ({
+      instance,
+      isReady: context.observations.isReady(instance),
+      ...stateOf(instance, context),
+    }))
+    .sort(
+      (a, b) =>
+        Number(b.isReady) - Number(a.isReady) ||
+        UPWARD_RANK.indexOf(a.state) - UPWARD_RANK.indexOf(b.state),
+    )[0];
+  if (!best || best.state === 'LOST')
+    return { ...blank, state: 'SCHEDULED_CLUSTER', reason: reportedReason(best?.reason ?? '') };
+  if (best.state === 'REQUESTED' || best.state === 'REFUSED') {
+    const refusals = context.refusals.get(best.instance.id);
+    const lacksRoom = refusals?.some(isLackOfRoom) ?? false;
+    const reason = reportedReason(lacksRoom ? `${NO_ROOM}: ${best.reason}` : best.reason);
+    // With its volumes here, no other child of the parent can run it.
+    const mayRefuse = settled && refusals?.[0]?.kind !== WAITS_FOR_VOLUMES;
+    return { ...blank, state: refusals && mayRefuse ? 'REFUSED' : 'SCHEDULED_CLUSTER', reason };
+  }
+  const report = context.observations.reportOf(best.instance);
+  return {
+    ...blank,
+    // MIGRATING is for moves that the parent itself has requested.
+    state: best.state === 'MIGRATING' ? 'RUNNING' : best.state,
+    reason: reportedReason(best.reason),
+    node: nodePath(best.instance, report, context).slice(0, limits.nodePathLength),
+    endpoints: report?.endpoints ?? [],
+    restarts: report?.restarts ?? 0,
+    exitCode: report?.exitCode ?? null,
+    lastFailure: report?.lastFailure,
+    variant: report?.variant,
+    ready: report?.ready,
+    isStaged: report?.isStaged,
+    ...(service.migration && { migration: report?.migration }),
+    ...(spec.selfOrganising ? progressOfCopies(service, context) : {}),
+  };
+}

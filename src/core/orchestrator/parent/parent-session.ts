@@ -1,0 +1,181 @@
+/**
+ * The session with the parent. Only one replica has it at a time (I5). A leader opens it. On
+ * demand, the replica that led last keeps it while the group is quiesced, and gives it up to the
+ * next leader.
+ *
+ * Invariants:
+ *  J1. A replica that neither leads nor keeps the session for the quiesced group gives it up after
+ *      the time of an election.
+ *  J2. A desired state that came over a closed session is never proposed. The next session repeats
+ *      it.
+ */
+
+import type { TaskOrders } from '../../../features/tasks/core/task-messages.ts';
+import type { AccessOrders } from '../../model/access.ts';
+import type { Leadership } from '../../model/messages/leadership.ts';
+import type { DesiredMessage, Hello, Report } from '../../model/messages/messages.ts';
+import type { ContentsOrders } from '../../model/messages/node-contents.ts';
+import type { PublishedPort } from '../../model/spec/publish.ts';
+import {
+  type ChildStatus,
+  type DesiredUpdate,
+  UplinkSession,
+} from '../../uplink/uplink-session.ts';
+
+/** The time of an election with its back-off. */
+const UNKEPT_MS = 2_000;
+
+type SessionAccessOrders = AccessOrders & { readonly session: string };
+
+export class ParentSession {
+  readonly #session: UplinkSession;
+  readonly #self: string | null;
+  /** Whether the replica that led last keeps the session. Otherwise only a leader has it. */
+  readonly #isOnDemand: boolean;
+  #leadership: Leadership = { leads: false, term: 0, leader: null };
+  #isOurs = false;
+  /** When this replica last led, or last kept the session for the quiesced group. */
+  #keptAtMs = 0;
+  /** Received while the group had no leader. */
+  #updates: DesiredUpdate[] = [];
+  #taskOrders: TaskOrders[] = [];
+  #contents: ContentsOrders[] = [];
+  #access: SessionAccessOrders[] = [];
+  #published: readonly PublishedPort[] | null = null;
+  #imageRetentionMs: number | null | undefined;
+
+  /** `self`: the name of this replica. Null if it has none. */
+  constructor(init: {
+    readonly software: string;
+    readonly self: string | null;
+    readonly isOnDemand: boolean;
+  }) {
+    this.#session = new UplinkSession('cluster', init.software);
+    this.#self = init.self;
+    this.#isOnDemand = init.isOnDemand;
+  }
+
+  /** Whether this replica opens and keeps the session. */
+  get isOurs(): boolean {
+    return this.#isOurs;
+  }
+
+  get isOpen(): boolean {
+    return this.#session.open;
+  }
+
+  /**
+   * How long nodes keep unused images, as the parent has said in this session. Null: for ever.
+   * Undefined: it has said nothing.
+   */
+  get imageRetentionMs(): number | null | undefined {
+    return this.#imageRetentionMs;
+  }
+
+  leadershipChanged(leadership: Leadership, nowMs: number): void {
+    this.#leadership = leadership;
+    if (leadership.leads) {
+      this.#isOurs = true;
+      this.#keptAtMs = nowMs;
+    } else if (leadership.leader !== null || !this.#isOnDemand) this.#end();
+  }
+
+  /** The first message of the session. Null if another replica has taken over. */
+  opened(session: string, status: () => ChildStatus, nowMs: number): Hello | null {
+    if (!this.#isOurs) return null;
+    this.#updates = [];
+    this.#taskOrders = [];
+    this.#contents = [];
+    this.#access = [];
+    this.#published = null;
+    this.#imageRetentionMs = undefined;
+    return this.#session.linkOpened(session, status(), nowMs);
+  }
+
+  /**
+   * Only a leader opens the session again. In a quiesced group, another replica may have it by now.
+   */
+  closed(): void {
+    if (this.#leadership.leads) this.#session.linkClosed();
+    else this.#end();
+  }
+
+  /**
+   * Returns why the session has to begin anew, or null. `takeDesiredUpdates` returns the updates.
+   */
+  received(message: DesiredMessage): string | null {
+    if (!this.#isOurs) return null;
+    const received = this.#session.desiredReceived(message);
+    if (received.kind === 'desired') this.#updates.push(received.update);
+    const isCurrent = this.#session.isCurrent(message);
+    if (message.tasks && isCurrent) this.#taskOrders.push(message.tasks);
+    if (message.contents && isCurrent) this.#contents.push(message.contents);
+    if (message.access && isCurrent)
+      this.#access.push({ ...message.access, session: message.session });
+    if (message.published && isCurrent) this.#published = message.published;
+    if (message.imageRetentionMs !== undefined && isCurrent)
+      this.#imageRetentionMs = message.imageRetentionMs;
+    return received.kind === 'broken' ? received.reason : null;
+  }
+
+  get hasDesiredUpdates(): boolean {
+    const orders = [this.#updates, this.#taskOrders, this.#contents, this.#access];
+    return this.#published !== null || orders.some(({ length }) => length > 0);
+  }
+
+  takeDesiredUpdates(): readonly DesiredUpdate[] {
+    return this.#updates.splice(0);
+  }
+
+  takeTaskOrders(): readonly TaskOrders[] {
+    return this.#taskOrders.splice(0);
+  }
+
+  takeContents(): readonly ContentsOrders[] {
+    return this.#contents.splice(0);
+  }
+
+  takeAccess(): readonly SessionAccessOrders[] {
+    return this.#access.splice(0);
+  }
+
+  /** Whether another session than this one is open. */
+  hasReplaced(session: string): boolean {
+    return this.#session.open && !this.#session.isCurrent({ session });
+  }
+
+  /** Null if the parent has said nothing new. */
+  takePublished(): readonly PublishedPort[] | null {
+    const published = this.#published;
+    this.#published = null;
+    return published;
+  }
+
+  /** The report that is due now. Null if there is none. */
+  report(status: () => ChildStatus, nowMs: number): Report | null {
+    return this.#session.open ? this.#session.report(status(), nowMs) : null;
+  }
+
+  /**
+   * J1. Whether the group needs a leader to open or keep the session. `isKeptElsewhere`: another
+   *     replica has it.
+   */
+  checkLeaderNeed(nowMs: number, isKeptElsewhere: boolean): boolean {
+    const { leads, leader, quiescedLeader = null } = this.#leadership;
+    if (leads || quiescedLeader === this.#self) this.#keptAtMs = nowMs;
+    else if (this.#isOurs && nowMs - this.#keptAtMs > UNKEPT_MS) this.#end();
+    if (leads) return !this.#session.open;
+    return quiescedLeader !== null && leader === null && !this.#isOurs && !isKeptElsewhere;
+  }
+
+  #end(): void {
+    this.#isOurs = false;
+    this.#session.linkClosed();
+    this.#updates = []; // J2
+    this.#taskOrders = [];
+    this.#contents = [];
+    this.#access = [];
+    this.#published = null;
+    this.#imageRetentionMs = undefined;
+  }
+}

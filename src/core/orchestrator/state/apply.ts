@@ -1,0 +1,267 @@
+/**
+ * Applies one entry of the log to the state. It is deterministic and never fails. A request that
+ * cannot be granted changes nothing and is answered with the reason. A decision that no longer
+ * holds is skipped.
+ */
+
+import { applyAlertStep } from '../../../features/alerts/core/alerts.ts';
+import { applyAudited } from '../../../features/audit/core/apply-audited.ts';
+import { applyFormationStep } from '../../../features/micro-clouds/core/orchestrator/apply-formations.ts';
+import { applyOwnFormation } from '../../../features/micro-clouds/core/orchestrator/apply-own-formation.ts';
+import {
+  startFollowers,
+  startScheduled,
+} from '../../../features/tasks/core/orchestrator/task-requests.ts';
+import { applyTaskStep } from '../../../features/tasks/core/steps.ts';
+import { passOrderOn } from '../../../services/live-migration/core/live-move-requests.ts';
+import { applyDecision } from '../../../services/reconcile/core/apply-decision.ts';
+import { replicasOf } from '../../../services/reconcile/core/places.ts';
+import {
+  addService,
+  changeSettings,
+  finishService,
+  markDeleting,
+  parentKey,
+  specOfAssignment,
+} from '../../../services/reconcile/core/services.ts';
+import { clampReplicas } from '../../../services/self-organising/core/apply-users.ts';
+import { recordVolumes, takeKnownVolumes } from '../../../services/volumes/core/volume-ids.ts';
+import { must, unreachable } from '../../base/assert.ts';
+import { limits } from '../../base/limits/limits.ts';
+import type { SentAssignment } from '../../model/messages/messages.ts';
+import type { ClientRequest } from '../../model/requests.ts';
+import { changeOf, isSameProgram } from '../../model/spec/spec-change.ts';
+import { quotaLookup } from '../../quotas/namespace-use.ts';
+import { applyCleanupStep } from '../children/cleanup.ts';
+import { applyRecovery, foundGroup } from './apply-replicas.ts';
+import { applyRequest } from './apply-request.ts';
+import { type AppliedChanges, Changes, type RequestAnswer } from './changes.ts';
+import type { Command, LoggedCommand } from './commands.ts';
+import type { ServiceRecord } from './records.ts';
+import type { OrchestratorState } from './state.ts';
+import { stampVersions } from './version-stamps.ts';
+
+export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand): AppliedChanges {
+  // Decisions about versions are made only for services that have them.
+  const hasVersions =
+    command.type === 'decide' || (command.type === 'request' && command.hasVersions === true);
+  const actor = command.type === 'request' ? command.actor : undefined;
+  const changes = new Changes({ hasVersions, actor });
+  applyCommand(state, command, atMs, changes);
+  for (const child of changes.reassignedChildren) {
+    const member = state.children.get(child);
+    if (member) stampVersions(member, atMs);
+  }
+  return changes;
+}
+
+function applyCommand(
+  state: OrchestratorState,
+  command: Command,
+  atMs: number,
+  changes: Changes,
+): void {
+  switch (command.type) {
+    case 'initialise':
+      if (state.epoch !== '') return;
+      state.epoch = state.firstEpoch = command.epoch;
+      state.name = command.name;
+      state.createdAtMs = atMs;
+      state.decisions.begin(command.epoch);
+      return;
+    case 'foundGroup':
+      if (state.replicas.size === 0) foundGroup(state, command.replica, atMs);
+      return;
+    case 'recovered':
+      applyRecovery(state, command, atMs, changes);
+      return;
+    case 'request':
+      changes.answer = answerOnce(state, command.idempotencyKey, () => {
+        const { audit, request } = command;
+        const run = () => applyRequest(state, request, atMs, changes);
+        const answer = audit ? applyAudited(state, request, audit, atMs, run) : run();
+        if (answer.ok && answer.value.effect !== 'unchanged')
+          noteRequest(state, command.request, command.idempotencyKey);
+        return answer;
+      });
+      return;
+    case 'decide': {
+      const { tip, by = { term: 1, leader: state.name, votes: [] } } = command;
+      if (tip) state.decisions.witness(tip);
+      const decider = { ...by, atMs };
+      for (const decision of command.decisions) applyDecision(state, decision, decider, changes);
+      return;
+    }
+    case 'form':
+      for (const step of command.steps) applyFormationStep({ state, atMs, changes }, step);
+      return;
+    case 'tasks':
+      applyTaskSteps(state, command.steps, atMs, changes);
+      return;
+    case 'alert':
+      for (const step of command.steps) applyAlertStep(state, step, atMs, changes);
+      return;
+    case 'cleanUp':
+      for (const step of command.steps) applyCleanupStep({ state, atMs, changes }, step);
+      return;
+    case 'volumesReported':
+      for (const reported of command.children) recordVolumes(state, reported, changes, atMs);
+      return;
+    case 'ownFormation':
+      applyOwnFormation({ atMs, changes, state }, command.formation);
+      return;
+    case 'parentContents':
+      for (const id of command.unset) state.parentContents.delete(id);
+      for (const contents of command.set) state.parentContents.set(contents.id, contents);
+      changes.hasNewNodeContents = true;
+      return;
+    case 'parentAccess':
+      state.access.obey(command);
+      return;
+    case 'parentPublished':
+      state.parentPublished = command.ports;
+      return;
+    case 'parentDesired':
+      applyParentDesired(state, command, atMs, changes);
+      return;
+    default:
+      unreachable(command);
+  }
+}
+
+function applyTaskSteps(
+  state: OrchestratorState,
+  steps: Extract<Command, { type: 'tasks' }>['steps'],
+  atMs: number,
+  changes: Changes,
+): void {
+  const quotas = quotaLookup(state);
+  const context = { queue: state.tasks, atMs, changes: changes.tasks, store: state, quotas };
+  for (const step of steps)
+    if (step.do === 'begin') startScheduled(state, step.task, changes, atMs);
+    else applyTaskStep(context, step);
+  startFollowers(state, changes, atMs);
+}
+
+/** Decision records name the request that has led to them. */
+function noteRequest(
+  state: OrchestratorState,
+  request: ClientRequest,
+  key: string | undefined,
+): void {
+  if (request.type === 'applyService' || request.type === 'scaleService') {
+    const service = state.services.get(request.name);
+    if (service) service.request = key;
+  }
+  if (request.type !== 'migrateInstance') return;
+  const instance = state.instances.get(request.instance);
+  if (instance?.move) state.setMove(instance, { ...instance.move, request: key });
+}
+
+function answerOnce(
+  state: OrchestratorState,
+  key: string | undefined,
+  run: () => RequestAnswer,
+): RequestAnswer {
+  if (key === undefined) return run();
+  const before = state.remembered.get(key);
+  if (before) return before;
+  const answer = run();
+  state.remembered.set(key, answer);
+  if (state.remembered.size > limits.rememberedRequests) {
+    for (const oldest of state.remembered.keys()) {
+      state.remembered.delete(oldest);
+      break;
+    }
+  }
+  return answer;
+}
+
+/**
+ * A parent that has lost its state numbers its instances again, so the same id may now stand for
+ * another program. Otherwise only the settings or the placement have changed.
+ */
+function changeParentSpec(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  { restart, ...assignment }: SentAssignment,
+  changes: Changes,
+): void {
+  const spec = specOfAssignment(assignment.spec);
+  const present = must(service.specs.get(service.generation), 'present spec');
+  const isRestart = restart !== undefined && restart !== service.parentRestart;
+  // A restored parent has forgotten its restarts, and will use their numbers again.
+  if (restart === undefined) service.parentRestart = undefined;
+  // A self-organising service keeps the number of its copies.
+  service.replicas = spec.selfOrganising
+    ? clampReplicas(spec.selfOrganising, service.replicas)
+    : replicasOf(spec);
+  if (isRestart || !isSameProgram(present, spec)) {
+    service.generation += 1;
+    service.specs.set(service.generation, spec);
+    if (!isRestart) return;
+    service.parentRestart = restart;
+    service.restartedAt = service.generation;
+  } else if (changeOf({ ...present, placement: spec.placement }, spec) === 'settings')
+    changeSettings(state, service, spec, changes);
+  else service.specs.set(service.generation, spec);
+}
+
+function applyParentDesired(
+  state: OrchestratorState,
+  command: Extract<Command, { type: 'parentDesired' }>,
+  atMs: number,
+  changes: Changes,
+): void {
+  const wanted = new Set(command.set.map((assignment) => parentKey(assignment.id)));
+  for (const assignment of command.set) {
+    const key = parentKey(assignment.id);
+    const service = state.services.get(key);
+    if (service) {
+      // The parent wants it again before the last instance was gone, repeats itself, or has changed
+      // settings.
+      if (service.deleting) service.deleting = false;
+      service.allowedCopies = assignment.allowedCopies;
+      service.isStaging = assignment.isStaging;
+      for (const instance of state.instancesOf(key))
+        if (service.isStaging && instance.child === null) instance.isStaging = true;
+      if (assignment.replaces) service.replaces = parentKey(assignment.replaces);
+      changeParentSpec(state, service, assignment, changes);
+      passOrderOn(state, service, assignment.migration, changes);
+    } else {
+      const spec = specOfAssignment(assignment.spec);
+      const added = addService(state, {
+        key,
+        service: assignment.service,
+        owner: 'parent',
+        labels: {},
+        spec,
+        atMs,
+      });
+      added.allowedCopies = assignment.allowedCopies;
+      added.isStaging = assignment.isStaging;
+      added.migration = assignment.migration;
+      added.parentRestart = assignment.restart;
+      added.replaces = assignment.replaces && parentKey(assignment.replaces);
+    }
+    takeKnownVolumes(state, must(state.services.get(key), key), assignment.knownVolumes, changes);
+    changes.changedServices.add(key);
+  }
+  const dropped = command.all
+    ? [...state.services.values()].filter(
+        (service) => service.owner === 'parent' && !wanted.has(service.key),
+      )
+    : command.unset.flatMap((id) =>
+        wanted.has(parentKey(id)) ? [] : (state.services.get(parentKey(id)) ?? []),
+      );
+  const withdrawn = new Set(command.withdrawn?.map(parentKey));
+  const unused = new Set(command.unused?.map(parentKey));
+  for (const service of dropped) {
+    service.isWithdrawn = withdrawn.has(service.key) || undefined;
+    service.isUnused = unused.has(service.key) || undefined;
+    markDeleting(service, changes);
+  }
+  for (const service of dropped) finishService(state, service.key, changes);
+  changes.hasNewNodeContents ||= state.upstream === null;
+  state.upstream = { epoch: command.epoch, version: command.version };
+}

@@ -1,0 +1,71 @@
+/** What one entry of the log has changed, for the parts that have to act on it. */
+
+import { TaskChanges } from '../../../features/tasks/core/changes.ts';
+import type { Result } from '../../base/result.ts';
+import type { RequestOutcome, RequestRefusal } from '../../model/requests.ts';
+import type { EventView } from '../../model/views/views.ts';
+
+export type RequestAnswer = Result<RequestOutcome, RequestRefusal>;
+export type NewEvent = Pick<EventView, 'level' | 'subject' | 'message'>;
+
+export interface AppliedChanges {
+  /** Null if the entry was not a request. */
+  readonly answer: RequestAnswer | null;
+  /** Services to reconcile. */
+  readonly changedServices: ReadonlySet<string>;
+  /** Instances whose views may have changed. */
+  readonly changedInstances: ReadonlySet<string>;
+  /** Children whose desired state has changed. */
+  readonly reassignedChildren: ReadonlySet<string>;
+  /** Children that have changed in another way. */
+  readonly changedChildren: ReadonlySet<string>;
+  /** A decision no longer held, so its child has the planned resources free again. */
+  readonly capacityFreed: boolean;
+  /** Instances and services that no longer exist. */
+  readonly removedInstances: readonly string[];
+  readonly removedServices: readonly string[];
+  /** Resources of other kinds whose views may have changed: `Config/web`. */
+  readonly changedResources: ReadonlySet<string>;
+  /** What nodes get as files, see node-contents.ts. */
+  readonly hasNewNodeContents: boolean;
+  readonly tasks: TaskChanges;
+  /** A replica was added, removed or moved, or has another role. */
+  readonly groupChanged: boolean;
+  readonly events: readonly NewEvent[];
+}
+
+export class Changes {
+  /** Whether every replica can store the versions of services. */
+  readonly hasVersions: boolean;
+  /** The sender of the request, for example `token k3x9`. Undefined: no user has sent it. */
+  readonly actor: string | undefined;
+  answer: RequestAnswer | null = null;
+  readonly changedServices = new Set<string>();
+  readonly changedInstances = new Set<string>();
+  readonly reassignedChildren = new Set<string>();
+  readonly changedChildren = new Set<string>();
+  readonly removedInstances: string[] = [];
+  readonly removedServices: string[] = [];
+  readonly changedResources = new Set<string>();
+  readonly tasks = new TaskChanges();
+  hasNewNodeContents = false;
+  capacityFreed = false;
+  groupChanged = false;
+  readonly events: NewEvent[] = [];
+
+  constructor({
+    hasVersions = false,
+    actor,
+  }: Partial<Pick<Changes, 'hasVersions' | 'actor'>> = {}) {
+    this.hasVersions = hasVersions;
+    this.actor = actor;
+  }
+
+  event(subject: string, message: string, level: 'info' | 'warning' = 'info'): void {
+    this.events.push({ subject, message: withActor(message, this.actor), level });
+  }
+}
+
+export function withActor(message: string, actor: string | undefined): string {
+  return actor === undefined ? message : `${message} (by ${actor})`;
+}

@@ -1,0 +1,296 @@
+/**
+ * The entries of the log: requests of clients, decisions of the leader, and the desired state of
+ * the parent. Each entry contains the time of its proposal, because `apply` reads no clock.
+ */
+
+import type { AlertStep } from '../../../features/alerts/core/alerts.ts';
+import type { AuditFacts } from '../../../features/audit/core/apply-audited.ts';
+import type { Formation } from '../../../features/micro-clouds/core/formation.ts';
+import type { FormationStep } from '../../../features/micro-clouds/core/orchestrator/formation-steps.ts';
+import type { BeginTask, TaskStep } from '../../../features/tasks/core/steps.ts';
+import type { TaskWork } from '../../../features/tasks/core/task-messages.ts';
+import { must } from '../../base/assert.ts';
+import type { AccessOrders } from '../../model/access.ts';
+import type { SentAssignment } from '../../model/messages/messages.ts';
+import type { ContentsOrders } from '../../model/messages/node-contents.ts';
+import type { VolumeReport } from '../../model/messages/volume-ids.ts';
+import type { ClientRequest } from '../../model/requests.ts';
+import type { PublishedPort } from '../../model/spec/publish.ts';
+import type { ServiceSpec } from '../../model/spec/service.ts';
+import { readSpec, SPEC_FORMAT, writeSpec } from '../../model/spec/stored-spec.ts';
+import type {
+  CandidateFacts,
+  ChainLink,
+  DecidedBy,
+  PlacementFacts,
+} from '../../model/views/decisions.ts';
+import type { ReplicaRecord } from '../../model/views/replicas.ts';
+import type { CleanupStep } from '../children/cleanup.ts';
+import type { Addition, MigrationTarget, StopReason } from './records.ts';
+
+/** One decision of the leader. `apply` checks again whether it still holds, and skips it if not. */
+export type Decision =
+  /**
+   * A new instance, with a place if there is one. `id` was the next free id when the leader
+   * decided.
+   */
+  | {
+      readonly do: 'create';
+      readonly id: string;
+      readonly number: number;
+      readonly service: string;
+      readonly generation: number;
+      readonly replaces: string | null;
+      readonly target: MigrationTarget | null;
+      readonly avoid: string | null;
+      readonly place?: string | undefined;
+      /** The service wants one more instance from now on, unless this one replaces another. */
+      readonly addition?: Addition | undefined;
+      /** It starts without a guest, as the target of a live migration. */
+      readonly isLive?: true | undefined;
+      readonly isStaging?: true | undefined;
+      readonly child: string | null;
+      /** Why the child was chosen. Missing in entries of older versions. */
+      readonly seen?: PlacementFacts | undefined;
+    }
+  | {
+      readonly do: 'place';
+      readonly instance: string;
+      readonly child: string;
+      readonly seen?: PlacementFacts | undefined;
+      /** It only fits once the instance that it replaces has stopped. */
+      readonly isStaging?: true | undefined;
+    }
+  /** A staging instance may start. */
+  | { readonly do: 'activate'; readonly instance: string }
+  /** Its child has refused it. */
+  | { readonly do: 'unplace'; readonly instance: string }
+  | {
+      readonly do: 'stop';
+      readonly instance: string;
+      readonly leaving: StopReason;
+      /** It serves clients, so its node stops it a little later. */
+      readonly isWithdrawn?: true | undefined;
+    }
+  /** Its child has confirmed that it is gone. */
+  | { readonly do: 'forget'; readonly instance: string }
+  | { readonly do: 'lose'; readonly instance: string }
+  | { readonly do: 'regain'; readonly instance: string }
+  /** There is no place for its successor, or the successor fails: the instance stays. */
+  | { readonly do: 'giveUpMove'; readonly instance: string; readonly problem?: string }
+  /** It has arrived at a node of a cluster. From now on the cluster chooses its node. */
+  | { readonly do: 'forgetTarget'; readonly instance: string }
+  /** Its successor waits for its virtual machine. */
+  | { readonly do: 'beginTransfer'; readonly instance: string }
+  /** Its successor has its virtual machine. */
+  | { readonly do: 'switchOver'; readonly instance: string; readonly pauseMs?: number | undefined }
+  /**
+   * It continues as an instance of this later version: it runs the program already, or it stands
+   * for all instances of a cluster, which changes them by itself.
+   */
+  | { readonly do: 'adopt'; readonly instance: string; readonly generation: number }
+  /** Users of these networks get the address of another instance. `why` is for a person to read. */
+  | {
+      readonly do: 'moveUsers';
+      readonly service: string;
+      readonly networks: readonly string[];
+      readonly from: string;
+      readonly to: string;
+      readonly why: string;
+    }
+  /** It runs, so its volumes have data that later instances need. */
+  | { readonly do: 'keepVolumes'; readonly instance: string }
+  /** The number of copies that a cluster may run. Undefined: no quota limits them any more. */
+  | {
+      readonly do: 'setShare';
+      readonly instance: string;
+      readonly share: number | undefined;
+      /** The cluster has that many already. */
+      readonly isReported?: true | undefined;
+    }
+  /** The cluster has confirmed it, and runs no more than that. */
+  | { readonly do: 'confirmShare'; readonly instance: string }
+  /** All instances have this version and are ready. */
+  | { readonly do: 'completeVersion'; readonly service: string; readonly generation: number }
+  /** The service returns to the last version that worked. */
+  | {
+      readonly do: 'failVersion';
+      readonly service: string;
+      readonly generation: number;
+      readonly reason: string;
+      /** The version to which the service returns. */
+      readonly to?: number | undefined;
+    };
+
+export type Command =
+  | { readonly type: 'initialise'; readonly epoch: string; readonly name: string }
+  /** Stores the first replica of the orchestrator. */
+  | {
+      readonly type: 'foundGroup';
+      readonly replica: Pick<
+        ReplicaRecord,
+        'id' | 'name' | 'url' | 'publicKeyFingerprint' | 'software'
+      >;
+    }
+  /** One replica continues alone without its lost majority, or from a backup. */
+  | {
+      readonly type: 'recovered';
+      readonly epoch: string;
+      readonly id: string;
+      readonly name: string;
+      readonly former: readonly string[];
+    }
+  | {
+      readonly type: 'request';
+      readonly request: ClientRequest;
+      readonly idempotencyKey?: string | undefined;
+      /** Its sender, for events. Older replicas ignore it. */
+      readonly actor?: string | undefined;
+      /** Only if every replica has the feature `access`, and so keeps the audit trail. */
+      readonly audit?: AuditFacts | undefined;
+      /** Whether every replica has the feature `releases`, and so can store versions. */
+      readonly hasVersions?: boolean | undefined;
+    }
+  | {
+      readonly type: 'decide';
+      readonly decisions: readonly Decision[];
+      /** Missing in entries from before there were replicas, which means one replica in term 1. */
+      readonly by?: DecidedBy | undefined;
+      /** The end of the chain of decision records, as the leader knew it (D4). */
+      readonly tip?: ChainLink | undefined;
+    }
+  /** Decisions about clusters that are formed from free nodes. */
+  | { readonly type: 'form'; readonly steps: readonly FormationStep[] }
+  /** Leases and results of tasks. */
+  | { readonly type: 'tasks'; readonly steps: readonly (TaskStep | BeginTask)[] }
+  /** Decisions about alerts. */
+  | { readonly type: 'alert'; readonly steps: readonly AlertStep[] }
+  /** What the policy of this orchestrator no longer keeps. */
+  | { readonly type: 'cleanUp'; readonly steps: readonly CleanupStep[] }
+  /** All volumes of each of these children. */
+  | {
+      readonly type: 'volumesReported';
+      readonly children: readonly {
+        readonly child: string;
+        readonly reports: readonly VolumeReport[];
+      }[];
+    }
+  /** What this cluster consists of, from the home of its nodes. */
+  | { readonly type: 'ownFormation'; readonly formation: Formation }
+  /** What the parent wants its nodes here to have as files. */
+  | ({ readonly type: 'parentContents' } & ContentsOrders)
+  /** Users and role bindings from above. `session`: the session in which the parent sent them. */
+  | ({ readonly type: 'parentAccess'; readonly session: string } & AccessOrders)
+  /** All ports that the parent has open here and below. */
+  | { readonly type: 'parentPublished'; readonly ports: readonly PublishedPort[] }
+  | {
+      readonly type: 'parentDesired';
+      readonly epoch: string;
+      readonly version: number;
+      /** Whether `set` is all that the parent wants. Then all other instances have to stop. */
+      readonly all: boolean;
+      readonly set: readonly SentAssignment[];
+      readonly unset: readonly string[];
+      readonly withdrawn?: readonly string[] | undefined;
+      readonly unused?: readonly string[] | undefined;
+    };
+
+export interface LoggedCommand {
+  readonly atMs: number;
+  readonly command: Command;
+}
+
+/** An entry as JSON. `format` is that of the specs in it. */
+interface StoredCommand {
+  readonly atMs: number;
+  readonly command: Command | StoredDecide;
+  readonly format?: number;
+}
+
+type PlacementFactsWith<T> = Omit<PlacementFacts, 'candidates'> & {
+  readonly candidates: readonly T[];
+};
+type Decide = Extract<Command, { type: 'decide' }>;
+/**
+ * Many decisions of a round show the same candidates. The round lists each candidate once, and
+ * decisions contain its position.
+ */
+type StoredDecide = Omit<Decide, 'decisions'> & {
+  readonly decisions: readonly {
+    readonly do: Decision['do'];
+    seen?: PlacementFactsWith<CandidateFacts | number> | undefined;
+  }[];
+  /** Missing in entries of older versions, whose decisions contain the candidates. */
+  readonly candidates?: readonly CandidateFacts[] | undefined;
+};
+
+export function encodeCommand(logged: LoggedCommand): string {
+  if (logged.command.type !== 'decide')
+    return JSON.stringify({
+      ...logged,
+      format: SPEC_FORMAT,
+      command: withSpecs(logged.command, writeSpec),
+    });
+  // While a candidate is unchanged, a ranking returns the same object for it (`seenOf`).
+  const places = new Map<CandidateFacts, number>();
+  const placeOf = (candidate: CandidateFacts): number => {
+    const place = places.get(candidate) ?? places.size;
+    places.set(candidate, place);
+    return place;
+  };
+  const decisions = logged.command.decisions.map((decision) =>
+    'seen' in decision && decision.seen
+      ? {
+          ...decision,
+          seen: { ...decision.seen, candidates: decision.seen.candidates.map(placeOf) },
+        }
+      : decision,
+  );
+  const command: StoredDecide = { ...logged.command, decisions, candidates: [...places.keys()] };
+  return JSON.stringify({ ...logged, command });
+}
+
+/** Decodes an entry. The log has verified its checksum. */
+export function decodeCommand(text: string): LoggedCommand {
+  const { format, ...logged } = JSON.parse(text) as StoredCommand;
+  const { command } = logged;
+  if (command.type !== 'decide')
+    return { ...logged, command: withSpecs(command, (spec) => readSpec(spec, format)) as Command };
+  if ('candidates' in command && command.candidates) {
+    const { candidates } = command;
+    const shown = (one: CandidateFacts | number) =>
+      typeof one === 'number' ? must(candidates[one], 'a candidate') : one;
+    for (const decision of command.decisions)
+      if (decision.seen)
+        decision.seen = { ...decision.seen, candidates: decision.seen.candidates.map(shown) };
+  }
+  return logged as LoggedCommand;
+}
+
+/** The command with each spec in it converted. */
+function withSpecs(
+  command: Exclude<Command, Decide>,
+  convert: (spec: ServiceSpec) => unknown,
+): object {
+  const convertWork = <W extends TaskWork>(work: W) => ({
+    ...work,
+    program: convert(work.program),
+  });
+  const convertStep = (step: TaskStep | BeginTask) =>
+    step.do === 'obey'
+      ? { ...step, orders: { ...step.orders, works: step.orders.works.map(convertWork) } }
+      : step;
+  if (command.type === 'parentDesired')
+    return {
+      ...command,
+      set: command.set.map((assignment) => ({ ...assignment, spec: convert(assignment.spec) })),
+    };
+  if (command.type === 'tasks') return { ...command, steps: command.steps.map(convertStep) };
+  if (command.type !== 'request') return command;
+  if (command.request.type === 'submitRuns') {
+    const works = command.request.works.map(convertWork);
+    return { ...command, request: { ...command.request, works } };
+  }
+  if (command.request.type !== 'applyService') return command;
+  return { ...command, request: { ...command.request, spec: convert(command.request.spec) } };
+}

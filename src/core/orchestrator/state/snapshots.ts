@@ -1,0 +1,86 @@
+/**
+ * Decides when the log is replaced by a snapshot of the state, and serialises the state in parts,
+ * one in each step (ADR 0045).
+ *
+ * Invariants:
+ *  SN1. A snapshot is the state at its index. Only an entry changes the state, and the snapshot is
+ *       completed before the next entry is applied.
+ */
+import { jsonTexts } from '../../base/json-texts.ts';
+import { limits } from '../../base/limits/limits.ts';
+import type { OrchestratorContext } from '../context.ts';
+
+export class Snapshots {
+  readonly #context: OrchestratorContext;
+  #index = 0;
+  #snapshotIndex = 0;
+  #snapshotLength = 0;
+  #lengthSinceSnapshot = 0;
+  #unfinished: { readonly texts: Iterator<string, void>; readonly parts: string[] } | null = null;
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+  }
+
+  get logPosition(): { readonly index: number; readonly snapshotIndex: number } {
+    return { index: this.#index, snapshotIndex: this.#snapshotIndex };
+  }
+
+  restored(snapshot: string, index: number): void {
+    this.#unfinished = null;
+    this.#context.state.restore(JSON.parse(snapshot));
+    this.#context.parentTasks.reset();
+    this.#index = index;
+    this.#snapshotTaken(snapshot.length);
+  }
+
+  /**
+   * Replicas keep the entries since the last snapshot in memory. A snapshot is taken when these are
+   * many, or larger than the last snapshot. Taken more often, snapshots would be most of what is
+   * written.
+   */
+  entryApplied(index: number, data: string): void {
+    this.#index = index;
+    this.#lengthSinceSnapshot += data.length;
+    const isLarge =
+      this.#lengthSinceSnapshot >= Math.max(limits.logBytesPerSnapshot, this.#snapshotLength);
+    if (index - this.#snapshotIndex < this.#context.init.entriesPerSnapshot && !isLarge) return;
+    this.#unfinished = { texts: jsonTexts(this.#context.state), parts: [] };
+    this.#context.emit({ type: 'continueSnapshot' });
+  }
+
+  continue(): void {
+    this.#addPart();
+    if (this.#unfinished) this.#context.emit({ type: 'continueSnapshot' });
+  }
+
+  /** SN1: call it before the state changes. */
+  finish(): void {
+    while (this.#unfinished) this.#addPart();
+  }
+
+  #addPart(): void {
+    if (!this.#unfinished) return;
+    const { texts, parts } = this.#unfinished;
+    const { snapshotPartLength = limits.snapshotPartLength } = this.#context.init;
+    const part: string[] = [];
+    let length = 0;
+    while (length < snapshotPartLength) {
+      const { done, value } = texts.next();
+      if (done) break;
+      part.push(value);
+      length += value.length;
+    }
+    parts.push(part.join(''));
+    if (length >= snapshotPartLength) return;
+    this.#unfinished = null;
+    this.#snapshotTaken(parts.reduce((sum, one) => sum + one.length, 0));
+    this.#context.emit({ type: 'compact', parts, index: this.#index });
+  }
+
+  #snapshotTaken(length: number): void {
+    this.#snapshotIndex = this.#index;
+    this.#snapshotLength = length;
+    this.#lengthSinceSnapshot = 0;
+  }
+}

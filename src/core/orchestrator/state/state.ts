@@ -1,0 +1,394 @@
+/**
+ * The replicated state of an orchestrator. It is the same on every replica, and only apply.ts
+ * changes it, one entry of the log at a time. What children report is kept in observations.ts and
+ * never written to the log.
+ *
+ * Invariants (`assertState` checks them in simulation):
+ *  S1. The service of every instance exists, and has the spec of its generation.
+ *  S2. An instance that is assigned to a child is in the index of that child, and the child exists.
+ *  S3. `since` and `revised` of an assigned instance lie in (0, version of its child]. Each version
+ *      is used once.
+ *  S4. The number of an instance is never used again. So an old instance on a node that returns
+ *      after months is never taken for a new one.
+ *  S5. `moving` contains exactly the instances that have a move.
+ *  S6. Two instances never have the same volumes: a node has at most one of a service with volumes.
+ */
+
+import type { AlertRecord } from '../../../features/alerts/core/alerts.ts';
+import { ObjectTable } from '../../../features/artifacts/core/object-table.ts';
+import { AuditTrail } from '../../../features/audit/core/audit-trail.ts';
+import {
+  assertFormations,
+  Formations,
+} from '../../../features/micro-clouds/core/orchestrator/formations.ts';
+import { assertTasks, TaskQueue } from '../../../features/tasks/core/task-queue.ts';
+import { DecisionChain } from '../../../services/scheduling/core/decision-chain.ts';
+import { assertVolumes, VolumeTable } from '../../../services/volumes/core/volumes.ts';
+import { AccessTable } from '../../access/access-table.ts';
+import { assert, must } from '../../base/assert.ts';
+import { convertLazily } from '../../base/json-texts.ts';
+import type { TokenRecord } from '../../model/messages/membership.ts';
+import type { NodeContents } from '../../model/messages/node-contents.ts';
+import type { PublishedPort } from '../../model/spec/publish.ts';
+import type { ServiceSpec } from '../../model/spec/service.ts';
+import { readSpec, SPEC_FORMAT, writeSpec } from '../../model/spec/stored-spec.ts';
+import type { ReplicaRecord } from '../../model/views/replicas.ts';
+import type { Hash } from './hash-chain.ts';
+import {
+  assignedVersion,
+  type ChildState,
+  type InstanceRecord,
+  type ParentVersion,
+  type RememberedRequest,
+  type ResourceRecord,
+  type ServiceRecord,
+} from './records.ts';
+import type { StoredState } from './stored-state.ts';
+
+export class OrchestratorState {
+  /**
+   * Changes when the state begins anew. A child that has another epoch gets its whole desired
+   * state. Empty until the state is initialised.
+   */
+  epoch = '';
+  /** The first epoch. The chain of decision records begins with it. */
+  firstEpoch = '';
+  name = '';
+  createdAtMs = 0;
+  /** The number of the next instance. */
+  nextNumber = 1;
+  /** The last desired state from the parent. */
+  upstream: ParentVersion | null = null;
+  /** How long nodes keep unused images, as the parent says. Null: for ever. */
+  parentImageRetentionMs: number | null = null;
+  readonly services = new Map<string, ServiceRecord>();
+  readonly instances = new Map<string, InstanceRecord>();
+  /** By kind and name. */
+  readonly #resources = new Map<string, ResourceRecord>();
+  /** Configs and secrets of the parent that nodes here get as files, by id. */
+  readonly parentContents = new Map<string, NodeContents>();
+  /** Ports that the parent has this orchestrator, or clusters below it, open. */
+  parentPublished: readonly PublishedPort[] = [];
+  readonly children = new Map<string, ChildState>();
+  readonly tokens = new Map<string, TokenRecord>();
+  /**
+   * The desired replicas of this orchestrator, by id. The membership of the Raft group follows
+   * them.
+   */
+  readonly replicas = new Map<string, ReplicaRecord>();
+  /** Answers to requests by idempotency key, oldest first. */
+  readonly remembered = new Map<string, RememberedRequest['answer']>();
+  /** By name. Their specs are resources. */
+  readonly alerts = new Map<string, AlertRecord>();
+  /** Clusters that were formed from free nodes. */
+  readonly formations = new Formations();
+  readonly tasks = new TaskQueue();
+  readonly objects = new ObjectTable();
+  readonly volumes = new VolumeTable();
+  readonly access = new AccessTable();
+  decisions: DecisionChain;
+  readonly audit: AuditTrail;
+  readonly hash: Hash;
+
+  // Indexes, which `restore` rebuilds.
+  readonly #moving = new Set<InstanceRecord>();
+  readonly #byService = new Map<string, Set<InstanceRecord>>();
+  /** Keys of services. In a cluster, each instance of the parent is a service. */
+  readonly #byNameWithOwner = new Map<string, Set<string>>();
+  readonly #successors = new Map<string, Set<string>>();
+  readonly #byChild = new Map<string, Set<InstanceRecord>>();
+
+  constructor(hash: Hash) {
+    this.hash = hash;
+    this.decisions = new DecisionChain(hash);
+    this.audit = new AuditTrail(hash);
+  }
+
+  resource(kind: string, name: string): ResourceRecord | undefined {
+    return this.#resources.get(`${kind}/${name}`);
+  }
+
+  resourcesOf(kind: string): ResourceRecord[] {
+    return [...this.#resources.values()].filter((record) => record.kind === kind);
+  }
+
+  putResource(record: ResourceRecord): void {
+    this.#resources.set(`${record.kind}/${record.name}`, record);
+  }
+
+  removeResource(kind: string, name: string): void {
+    this.#resources.delete(`${kind}/${name}`);
+  }
+
+  /** Instances of a service, oldest first. */
+  instancesOf(serviceKey: string): InstanceRecord[] {
+    return [...(this.#byService.get(serviceKey) ?? [])];
+  }
+
+  /** How many instances the service lacks. Instances that are stopping still count. */
+  missingOf(serviceKey: string): number {
+    return (this.services.get(serviceKey)?.replicas ?? 0) - this.countOf(serviceKey);
+  }
+
+  countOf(serviceKey: string): number {
+    return this.#byService.get(serviceKey)?.size ?? 0;
+  }
+
+  /** Also those that are stopping. */
+  successorsOf(id: string): InstanceRecord[] {
+    return [...(this.#successors.get(id) ?? [])].flatMap((one) => this.instances.get(one) ?? []);
+  }
+
+  /** All instances of what the user knows as one service. The policy `spread` spreads these. */
+  instancesAlike(serviceKey: string): InstanceRecord[] {
+    const service = this.services.get(serviceKey);
+    const keys = service ? this.#byNameWithOwner.get(nameWithOwner(service)) : undefined;
+    return [...(keys ?? [])].flatMap((key) => this.instancesOf(key));
+  }
+
+  /** In a cluster: the services for instances of the parent, by the name that users know. */
+  servicesOfParent(name: string): ServiceRecord[] {
+    return this.servicesAlike(`parent/${name}`);
+  }
+
+  /** `name`: as `nameWithOwner` returns it. */
+  servicesAlike(name: string): ServiceRecord[] {
+    const keys = this.#byNameWithOwner.get(name);
+    return [...(keys ?? [])].flatMap((key) => this.services.get(key) ?? []);
+  }
+
+  /** The instances that are assigned to a child, or have not confirmed their end. */
+  instancesOn(child: string): InstanceRecord[] {
+    return [...(this.#byChild.get(child) ?? [])];
+  }
+
+  /** The instance that replaces this one, if there is any. */
+  successorOf(id: string): InstanceRecord | null {
+    return this.successorsOf(id).find(({ leaving }) => leaving === null) ?? null;
+  }
+
+  /**
+   * Instances that replace one that still runs. Each has to run for a while before the old one
+   * stops.
+   */
+  *instancesAwaitingProof(): Iterable<InstanceRecord> {
+    for (const [old, successors] of this.#successors) {
+      if (this.instances.get(old)?.leaving !== null) continue;
+      for (const id of successors) {
+        const instance = this.instances.get(id);
+        if (instance?.leaving === null) yield instance;
+      }
+    }
+  }
+
+  countOn(child: string): number {
+    return this.#byChild.get(child)?.size ?? 0;
+  }
+
+  addService(service: ServiceRecord): void {
+    this.services.set(service.key, service);
+    addTo(this.#byNameWithOwner, nameWithOwner(service), service.key);
+  }
+
+  addInstance(instance: InstanceRecord): void {
+    assert(!this.instances.has(instance.id), `instance ${instance.id} is there already`);
+    this.instances.set(instance.id, instance);
+    addTo(this.#byService, instance.service, instance);
+    if (instance.replaces !== null) addTo(this.#successors, instance.replaces, instance.id);
+    if (instance.child !== null) addTo(this.#byChild, instance.child, instance);
+    if (instance.move !== null) this.#moving.add(instance);
+  }
+
+  /** Begins or changes a move, or ends it (null). */
+  setMove(instance: InstanceRecord, move: InstanceRecord['move']): void {
+    instance.move = move;
+    if (move === null) this.#moving.delete(instance);
+    else this.#moving.add(instance);
+  }
+
+  /** Instances with a move that is not complete. */
+  get moving(): ReadonlySet<InstanceRecord> {
+    return this.#moving;
+  }
+
+  /** Assigns the instance to a child, or to none (null). */
+  assign(instance: InstanceRecord, child: string | null): void {
+    if (instance.child !== null) this.#byChild.get(instance.child)?.delete(instance);
+    instance.child = child;
+    if (child !== null) addTo(this.#byChild, child, instance);
+  }
+
+  removeInstance(instance: InstanceRecord): void {
+    this.assign(instance, null);
+    this.#moving.delete(instance);
+    this.instances.delete(instance.id);
+    this.#byService.get(instance.service)?.delete(instance);
+    this.#successors.delete(instance.id);
+    if (instance.replaces !== null) this.#successors.get(instance.replaces)?.delete(instance.id);
+  }
+
+  removeService(key: string): void {
+    assert((this.#byService.get(key)?.size ?? 0) === 0, `service ${key} still has instances`);
+    const service = this.services.get(key);
+    if (service) this.#byNameWithOwner.get(nameWithOwner(service))?.delete(key);
+    this.services.delete(key);
+    this.#byService.delete(key);
+  }
+
+  removeChild(name: string): void {
+    assert(this.countOn(name) === 0, `child ${name} still has instances`);
+    this.children.delete(name);
+    this.#byChild.delete(name);
+  }
+
+  specOf(instance: InstanceRecord): ServiceSpec {
+    const service = must(this.services.get(instance.service), `service ${instance.service}`);
+    return must(
+      service.specs.get(instance.generation),
+      `spec ${instance.generation} of ${instance.service}`,
+    );
+  }
+
+  toJSON(): unknown {
+    return {
+      format: SPEC_FORMAT,
+      epoch: this.epoch,
+      firstEpoch: this.firstEpoch,
+      name: this.name,
+      createdAtMs: this.createdAtMs,
+      nextNumber: this.nextNumber,
+      upstream: this.upstream,
+      parentImageRetentionMs: this.parentImageRetentionMs,
+      services: convertLazily(this.services.values(), (service) => ({
+        ...service,
+        specs: [...service.specs].map(([generation, spec]) => [generation, writeSpec(spec)]),
+        declared: service.declared && writeSpec(service.declared),
+        versions: service.versions?.map((version) => ({
+          ...version,
+          declared: version.declared && writeSpec(version.declared),
+        })),
+      })),
+      resources: [...this.#resources.values()],
+      parentContents: [...this.parentContents.values()],
+      parentPublished: this.parentPublished,
+      parentAccess: this.access.inherited,
+      alerts: [...this.alerts],
+      instances: [...this.instances.values()],
+      members: [...this.children.values()],
+      tokens: [...this.tokens.values()],
+      replicas: [...this.replicas.values()],
+      remembered: [...this.remembered],
+      formations: this.formations,
+      tasks: this.tasks,
+      objects: this.objects,
+      volumes: this.volumes,
+      volumeIds: this.volumes.ids,
+      decisions: this.decisions,
+      audit: this.audit,
+    };
+  }
+
+  static fromJSON(json: unknown, hash: Hash): OrchestratorState {
+    const state = new OrchestratorState(hash);
+    state.restore(json);
+    return state;
+  }
+
+  /**
+   * Replaces all of the state. `json`: what `toJSON` has returned. The log has verified the
+   * checksum of the snapshot, so only the specs are parsed.
+   */
+  restore(json: unknown): void {
+    const stored = json as StoredState;
+    this.#clear();
+    this.epoch = stored.epoch;
+    this.firstEpoch = stored.firstEpoch ?? stored.epoch;
+    this.name = stored.name;
+    this.createdAtMs = stored.createdAtMs;
+    this.nextNumber = stored.nextNumber;
+    this.upstream = stored.upstream;
+    this.parentImageRetentionMs = stored.parentImageRetentionMs ?? null;
+    this.parentPublished = stored.parentPublished ?? [];
+    for (const service of stored.services) {
+      const specs = service.specs.map(
+        ([generation, spec]) => [generation, readSpec(spec, stored.format)] as const,
+      );
+      const read = (spec: unknown) =>
+        spec === undefined ? undefined : readSpec(spec, stored.format);
+      this.addService({
+        ...service,
+        specs: new Map(specs),
+        declared: read(service.declared),
+        versions: service.versions?.map((version) => ({
+          ...version,
+          declared: read(version.declared),
+        })),
+      });
+    }
+    for (const record of stored.resources ?? []) this.putResource(record);
+    for (const contents of stored.parentContents ?? [])
+      this.parentContents.set(contents.id, contents);
+    for (const [name, alert] of stored.alerts ?? []) this.alerts.set(name, alert);
+    for (const member of stored.members) this.children.set(member.record.name, member);
+    for (const token of stored.tokens) this.tokens.set(token.id, token);
+    for (const replica of stored.replicas ?? []) this.replicas.set(replica.id, replica);
+    for (const [key, answer] of stored.remembered) this.remembered.set(key, answer);
+    for (const instance of stored.instances) this.addInstance(instance);
+    this.formations.restore(stored.formations);
+    this.tasks.restore(stored.tasks);
+    this.objects.restore(stored.objects);
+    this.volumes.restore(stored.volumes);
+    this.volumes.ids.restore(stored.volumeIds);
+    this.audit.restore(stored.audit);
+    this.access.restore(stored.parentAccess);
+    // Older snapshots have no decision records, so the chain begins here.
+    if (stored.decisions) this.decisions.restore(stored.decisions);
+    else this.decisions.begin(this.epoch);
+  }
+
+  #clear(): void {
+    const { alerts, children, instances, parentContents, replicas, services, tokens } = this;
+    const maps = [alerts, children, instances, parentContents, replicas, services, tokens];
+    const indexes = [this.#byService, this.#byNameWithOwner, this.#successors, this.#byChild];
+    for (const map of [...maps, ...indexes, this.remembered, this.#resources]) map.clear();
+    this.#moving.clear();
+    this.decisions = new DecisionChain(this.hash);
+  }
+}
+
+/** In a cluster, its own service `web` and the parent's `web` are different services. */
+export function nameWithOwner(service: ServiceRecord): string {
+  return `${service.owner}/${service.service}`;
+}
+
+function addTo<T>(index: Map<string, Set<T>>, key: string, one: T): void {
+  const all = index.get(key);
+  if (all) all.add(one);
+  else index.set(key, new Set([one]));
+}
+
+/** Checks S1 to S6, M1 and V1 to V3, for simulation and tests. */
+export function assertState(state: OrchestratorState): void {
+  assertFormations(state.formations);
+  assertTasks(state.tasks);
+  assertVolumes(state);
+  for (const instance of state.instances.values()) {
+    const service = must(state.services.get(instance.service), `S1: service of ${instance.id}`);
+    assert(service.specs.has(instance.generation), `S1: spec of ${instance.id}`);
+    assert(
+      Number(/\D(\d+)$/.exec(instance.id)?.[1]) < state.nextNumber,
+      `S4: number of ${instance.id}`,
+    );
+    assert(state.moving.has(instance) === (instance.move !== null), `S5: move of ${instance.id}`);
+    if (instance.child === null) continue;
+    const member = must(state.children.get(instance.child), `S2: child of ${instance.id}`);
+    assert(
+      state.instancesOn(instance.child).includes(instance),
+      `S2: ${instance.id} in the index of ${instance.child}`,
+    );
+    assert(
+      instance.since > 0 && assignedVersion(instance) <= member.version,
+      `S3: since of ${instance.id}`,
+    );
+  }
+}

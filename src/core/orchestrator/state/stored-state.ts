@@ -1,0 +1,58 @@
+/** The replicated state of an orchestrator as JSON, in snapshots. Older ones lack some fields. */
+
+import type { AlertRecord } from '../../../features/alerts/core/alerts.ts';
+import type { StoredObjects } from '../../../features/artifacts/core/object-table.ts';
+import type { StoredAudit } from '../../../features/audit/core/audit-trail.ts';
+import type { StoredFormations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
+import type { StoredTasks } from '../../../features/tasks/core/task-queue.ts';
+import type { StoredChain } from '../../../services/scheduling/core/decision-chain.ts';
+import type { StoredVolumeIds } from '../../../services/volumes/core/volume-id-table.ts';
+import type { VolumeTable } from '../../../services/volumes/core/volumes.ts';
+import type { AccessEntry } from '../../model/access.ts';
+import type { TokenRecord } from '../../model/messages/membership.ts';
+import type { NodeContents } from '../../model/messages/node-contents.ts';
+import type { PublishedPort } from '../../model/spec/publish.ts';
+import type { ReplicaRecord } from '../../model/views/replicas.ts';
+import type {
+  ChildState,
+  InstanceRecord,
+  ParentVersion,
+  RememberedRequest,
+  ResourceRecord,
+  ServiceRecord,
+  VersionRecord,
+} from './records.ts';
+
+export interface StoredState {
+  /** The format of the specs. */
+  format?: number;
+  epoch: string;
+  firstEpoch?: string;
+  name: string;
+  createdAtMs: number;
+  nextNumber: number;
+  upstream: ParentVersion | null;
+  parentImageRetentionMs?: number | null;
+  services: (Omit<ServiceRecord, 'specs' | 'declared' | 'versions'> & {
+    specs: [number, unknown][];
+    declared?: unknown;
+    versions?: (Omit<VersionRecord, 'declared'> & { declared?: unknown })[];
+  })[];
+  resources?: ResourceRecord[];
+  parentContents?: NodeContents[];
+  parentPublished?: readonly PublishedPort[];
+  parentAccess?: AccessEntry[];
+  alerts?: [string, AlertRecord][];
+  instances: InstanceRecord[];
+  members: ChildState[];
+  tokens: TokenRecord[];
+  replicas?: ReplicaRecord[];
+  remembered: [string, RememberedRequest['answer']][];
+  formations?: StoredFormations;
+  tasks?: StoredTasks;
+  objects?: StoredObjects;
+  volumes?: ReturnType<VolumeTable['toJSON']>;
+  volumeIds?: StoredVolumeIds;
+  decisions?: StoredChain;
+  audit?: StoredAudit;
+}

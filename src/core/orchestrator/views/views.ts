@@ -1,0 +1,255 @@
+/** What the API shows of the state and the observations. Nothing here changes anything. */
+
+import type { ScalingStatus } from '../../../features/micro-clouds/core/orchestrator/scaling-watch.ts';
+import type { PublishedPorts } from '../../../services/connections/core/published-ports.ts';
+import { isForEachPlace } from '../../../services/reconcile/core/places.ts';
+import { parentKey } from '../../../services/reconcile/core/services.ts';
+import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
+import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
+import { nameOfUser } from '../../access/access-index.ts';
+import { must } from '../../base/assert.ts';
+import { versionOf } from '../../model/features.ts';
+import type { InstanceState } from '../../model/instance-state.ts';
+import type { InstanceReport } from '../../model/messages/messages.ts';
+import type { ChildView, InstanceView, RefusalView, TokenView } from '../../model/views/views.ts';
+import { summariseRefusals } from '../../placement/explain.ts';
+import { accessIndexOf } from '../access/access-state.ts';
+import { isSilent } from '../children/failure-detection.ts';
+import { summaryOf } from '../children/node-labels.ts';
+import type { Observations } from '../children/observations.ts';
+import type { InstanceRecord } from '../state/records.ts';
+import type { OrchestratorState } from '../state/state.ts';
+import type { NodeUses } from './node-uses.ts';
+import type { ReadingSums } from './reading-sums.ts';
+
+export interface ViewContext {
+  readonly state: OrchestratorState;
+  readonly observations: Observations;
+  readonly uses: NodeUses;
+  readonly readings: ReadingSums;
+  readonly published: PublishedPorts;
+  readonly nowMs: number;
+  /** For each instance without a place, the reason of each candidate. */
+  readonly refusals: ReadonlyMap<string, readonly RefusalView[]>;
+  /** By ScalingPolicy. */
+  readonly scaling: ReadonlyMap<string, ScalingStatus>;
+}
+type InstanceContext = Omit<ViewContext, 'uses' | 'readings' | 'published' | 'scaling'>;
+
+const LEAVING_REASON = {
+  scaling: 'fewer replicas are wanted',
+  migrating: 'its successor runs',
+  updating: 'its successor runs',
+  deleting: 'the service is deleted',
+  replaced: 'it was replaced while its node was away',
+  surplus: 'it is not needed any more',
+  idle: 'it has had no users',
+} as const;
+
+/** The state of an instance as the user sees it, with the reason. */
+export function stateOf(
+  instance: InstanceRecord,
+  context: InstanceContext,
+): { state: InstanceState; reason: string } {
+  const { state, observations, nowMs } = context;
+  const report = observations.reportOf(instance);
+  if (instance.leaving !== null) {
+    const reason = LEAVING_REASON[instance.leaving];
+    if (instance.child === null) return { state: 'TERMINATED', reason };
+    // The acknowledged version shows whether the child knows of it. There may be no report yet
+    // after a restart, and none after the end.
+    const untold = (observations.children.get(instance.child)?.version ?? 0) < instance.since;
+    return { state: untold && instance.leaving === 'scaling' ? 'SCALING' : 'STOPPING', reason };
+  }
+  if (instance.child === null)
+    return { state: 'REQUESTED', reason: waitingReason(instance, context) };
+  const link = observations.children.get(instance.child);
+  const silentMs = link ? nowMs - link.lastHeardMs : 0;
+  if (instance.lost) {
+    const silent = `has been silent for ${Math.round(silentMs / 1000)} s`;
+    const volumes = isBoundToData(state, instance) && describeVolumes(state.specOf(instance));
+    const reason = volumes
+      ? `waits for ${instance.child}, which has its ${volumes}, but ${silent}`
+      : `${instance.child} ${silent}`;
+    return { state: 'LOST', reason };
+  }
+  // It was assigned to its child again, which still stops it for the time before.
+  const isEnding = report?.state === 'STOPPING' || report?.state === 'TERMINATED';
+  if (!report || isEnding) {
+    const kind = must(state.children.get(instance.child), 'child').record.kind;
+    return {
+      state: kind === 'cluster' ? 'SCHEDULED_CLUSTER' : 'SCHEDULED_NODE',
+      reason: link?.session ? '' : `${instance.child} is not connected`,
+    };
+  }
+  const own = report.state === 'REQUESTED' ? 'SCHEDULED_CLUSTER' : report.state;
+  const successor = own === 'RUNNING' ? state.successorOf(instance.id) : null;
+  if (successor === null) return { state: own, reason: report.reason };
+  const waits = successor.child === null ? waitingReason(successor, context) : '';
+  // An update is no migration: its successor often starts on the same node.
+  const isUpdate = successor.generation !== instance.generation && instance.move === null;
+  const next = isUpdate ? `${successor.id} (version ${successor.generation})` : successor.id;
+  return {
+    state: isUpdate ? 'RUNNING' : 'MIGRATING',
+    reason: `${next} takes over${waits === '' ? '' : `, but has no place: ${waits}`}`,
+  };
+}
+
+/** In one line. `tendril describe` lists the reason of each child. */
+function waitingReason(instance: InstanceRecord, { refusals, state }: InstanceContext): string {
+  const own = refusals.get(instance.id);
+  if (!own) return '';
+  const [first] = own;
+  if (!first) {
+    const isAnyFree = [...state.children.values()].some(({ record }) => record.isFree);
+    return isAnyFree ? 'there are only free nodes, which get no work' : 'there are no nodes yet';
+  }
+  if (first.kind === WAITS_FOR_VOLUMES)
+    return `waits for ${own.map(({ child, detail }) => `${child}, which ${detail}`).join(' or ')}`;
+  if (own.length === 1) return `${first.child} ${first.detail}`;
+  const isCluster = ({ child }: RefusalView): boolean =>
+    state.children.get(child)?.record.kind === 'cluster';
+  return summariseRefusals(own, own.every(isCluster) ? 'cluster' : 'node');
+}
+
+export function instanceView(instance: InstanceRecord, context: ViewContext): InstanceView {
+  const report = context.observations.reportOf(instance);
+  const { state, reason } = stateOf(instance, context);
+  const ready = context.observations.isReady(instance);
+  return {
+    id: instance.id,
+    service: must(context.state.services.get(instance.service), 'service').key,
+    generation: instance.generation,
+    state,
+    reason,
+    child: instance.child,
+    node: nodePath(instance, report, context),
+    ready,
+    endpoints: [...endpointsOf(instance, context)],
+    restarts: report?.restarts ?? 0,
+    exitCode: report?.exitCode ?? null,
+    lastFailure: report?.lastFailure,
+    variant: report?.variant,
+    isBound: isBoundToData(context.state, instance) || undefined,
+    createdAtMs: instance.createdAtMs,
+    sinceMs: Math.max(
+      report?.sinceMs ?? 0,
+      instance.changedAtMs,
+      successorSinceMs(instance, state, context),
+    ),
+    replaces: instance.replaces,
+    migration: instance.move?.live ? progressOf(instance, report) : instance.lastMigration,
+    refusals: instance.child === null ? [...(context.refusals.get(instance.id) ?? [])] : [],
+  };
+}
+
+/**
+ * Where clients reach it. A cluster with an instance for each place names those that are ready,
+ * also while it updates others.
+ */
+export function endpointsOf(
+  instance: InstanceRecord,
+  { observations, state }: ViewContext,
+): InstanceReport['endpoints'] {
+  const isSite =
+    instance.leaving === null &&
+    !instance.lost &&
+    state.children.get(instance.child ?? '')?.record.kind === 'cluster' &&
+    isForEachPlace(state.specOf(instance));
+  if (!isSite && !observations.isReady(instance)) return [];
+  return observations.reportOf(instance)?.endpoints ?? [];
+}
+
+/** A failure shows when the orchestrator has ended the move, with the reasons of both nodes. */
+function progressOf({ migration: order }: InstanceRecord, report: InstanceReport | null) {
+  const { migration } = report ?? {};
+  return migration?.id === order?.id && migration?.phase !== 'failed' ? migration : undefined;
+}
+
+/** An instance is MIGRATING from the creation of its successor. */
+function successorSinceMs(
+  instance: InstanceRecord,
+  state: InstanceState,
+  context: ViewContext,
+): number {
+  return state === 'MIGRATING' ? (context.state.successorOf(instance.id)?.createdAtMs ?? 0) : 0;
+}
+
+/**
+ * The instance whose output is meant. The parent uses its own id for one, which may stand for
+ * several here: then this is the newest that runs.
+ */
+export function instanceToRead(
+  id: string,
+  { observations, state }: ViewContext,
+): InstanceRecord | undefined {
+  const own = state.instances.get(id);
+  if (own) return own;
+  const copies = state.instancesOf(parentKey(id)).toReversed();
+  const kept = copies.filter(({ leaving, lost }) => leaving === null && !lost);
+  const running = kept.find((one) => observations.reportOf(one)?.state === 'RUNNING');
+  return running ?? kept[0] ?? copies[0];
+}
+
+export function nodePath(
+  instance: InstanceRecord,
+  report: InstanceReport | null,
+  { state }: ViewContext,
+): string {
+  if (instance.child === null) return '';
+  if (report?.node) return `${instance.child}/${report.node}`;
+  return state.children.get(instance.child)?.record.kind === 'node' ? instance.child : '';
+}
+
+export function childView(name: string, context: ViewContext): ChildView {
+  const member = must(context.state.children.get(name), `child ${name}`);
+  const link = context.observations.children.get(name);
+  const { record } = member;
+  const use = context.uses.of(name)?.latest(context.nowMs);
+  return {
+    name,
+    kind: record.kind,
+    state: childState(name, context),
+    software: versionOf(link?.software ?? ''),
+    registeredAtMs: record.joinedAtMs,
+    lastHeardMs: link?.hasConnected ? link.lastHeardMs : null,
+    instances: context.state.countOn(name),
+    summary: link ? summaryOf(member, link) : null,
+    ...(use && { use }),
+  };
+}
+
+/** The state of a node or a cluster as users see it. */
+export function childState(
+  name: string,
+  { state, observations, nowMs }: Pick<ViewContext, 'state' | 'observations' | 'nowMs'>,
+): ChildView['state'] {
+  const member = must(state.children.get(name), `child ${name}`);
+  const { isFree } = member.record;
+  const link = observations.children.get(name);
+  if (isFree && state.formations.holderOf(name)) return link?.session ? 'reserved' : 'used';
+  if (!link?.hasConnected) return 'expected';
+  if (link.session === null || isSilent(link, nowMs))
+    return !isFree && nowMs - link.lastHeardMs > SHOWN_LOST_AFTER_MS ? 'lost' : 'silent';
+  if (member.draining || (isFree && state.countOn(name) > 0)) return 'draining';
+  if (member.cordoned) return 'cordoned';
+  return isFree ? 'free' : 'ready';
+}
+
+/** Each service has its own `lostAfter`. For the list of nodes, one value is enough. */
+const SHOWN_LOST_AFTER_MS = 60_000;
+
+/** With those of users from above. */
+export function tokenViews(state: OrchestratorState): TokenView[] {
+  const withoutUser = [...state.tokens.values()]
+    .filter(({ user }) => user === undefined)
+    .map(({ id, role, createdAtMs, expiresAtMs, usesLeft }) => ({
+      ...{ id, role, createdAtMs, expiresAtMs, usesLeft },
+    }));
+  const ofUsers = [...accessIndexOf(state).tokens.values()].map(
+    ({ createdAtMs, expiresAtMs, id, owner }): TokenView => ({
+      ...{ id, role: 'user', user: nameOfUser(owner), createdAtMs, expiresAtMs, usesLeft: null },
+    }),
+  );
+  return [...withoutUser, ...ofUsers];
+}

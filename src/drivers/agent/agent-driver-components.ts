@@ -1,0 +1,55 @@
+import type { AgentEffect, AgentInput } from '../../core/agent/contract.ts';
+import type { OpenArtifacts } from '../../features/artifacts/node/artifact-loader.ts';
+import type { ObjectSocketSupport } from '../../features/artifacts/node/object-sockets.ts';
+import type { TaskSupport } from '../../features/tasks/node/task-loader.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { MachineDevices } from '../../ports/devices.ts';
+import type { HostPorts } from '../../ports/host-ports.ts';
+import type { HttpProbe } from '../../ports/http-probe.ts';
+import type { LatencyProbe } from '../../ports/latency-probe.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { Meter } from '../../ports/meter.ts';
+import type { NetworkRules } from '../../ports/network-rules.ts';
+import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
+import type { Runtime } from '../../ports/runtime.ts';
+import type { StartNotes } from '../../ports/start-notes.ts';
+import type { Store } from '../../ports/store.ts';
+import type { VolumeFolders } from '../../ports/volume-folders.ts';
+import type { ServiceProxySupport } from '../../services/connections/node/service-proxy.ts';
+import type { ParentLinkComponents } from '../parent-link.ts';
+import type { SecretOpenerComponents } from '../secrets/secret-opener.ts';
+import type { NodeContentsSupport } from './node-contents.ts';
+
+export type MigrationEffect = Extract<AgentEffect, { type: 'migrateInstance' | 'endMigration' }>;
+
+export interface AgentDriverComponents {
+  readonly clock: Clock;
+  readonly store: Store;
+  /** All that this node supports, available or not. This driver opens and closes them. */
+  readonly runtimes: readonly Runtime[];
+  readonly meter: Omit<Meter, 'inventory'>;
+  /** Called for the first self-organising service. Rejects if this machine cannot measure users. */
+  readonly openLatencyProbe: () => Promise<LatencyProbe>;
+  readonly startNotes: StartNotes;
+  readonly removedOutputs: RemovedOutputs;
+  readonly secrets: SecretOpenerComponents;
+  readonly hostPorts: HostPorts;
+  readonly httpProbe: HttpProbe;
+  readonly parent: ParentLinkComponents;
+  readonly tasks: TaskSupport;
+  readonly openArtifacts: OpenArtifacts;
+  readonly contents: NodeContentsSupport;
+  readonly services: ServiceProxySupport;
+  readonly networkRules: NetworkRules;
+  readonly objects: ObjectSocketSupport;
+  readonly volumes: VolumeFolders;
+  /** Missing on simulated nodes, which have no virtual machines. */
+  readonly migrate?: (effect: MigrationEffect, take: (input: AgentInput) => void) => Promise<void>;
+  readonly devices: MachineDevices;
+  readonly logger: Logger;
+  readonly onStreamRequest: (id: string) => void;
+  /** How long images stay that no instance uses, as the parent says. Null: for ever. */
+  readonly onImageRetention: (retentionMs: number | null) => void;
+  /** The agent cannot continue: the process should end. Instances run on. */
+  readonly onFailure: (error: Error) => void;
+}

@@ -1,0 +1,395 @@
+/**
+ * Runs an agent: gives it one input at a time and carries out its effects through the ports. The
+ * outcomes of the effects are inputs again. The parts are
+ *  - `assignments-file.ts`: the desired state on disk,
+ *  - `instance-runner.ts`: the effects on instances,
+ *  - `health-checker.ts`: their health checks,
+ *  - `usage-meter.ts`: the users of self-organising services,
+ *  - `node-runtimes.ts`: which runtimes are available,
+ *  - `node-devices.ts`: which instance or task has which device,
+ *  - `artifact-loader.ts`: the artifacts of instances and tasks,
+ *  - `object-sockets.ts`: their access to objects,
+ *  - `node-contents.ts`: the configs and secrets that it has as files,
+ *  - `retries.ts`: actions that have to succeed in the end.
+ */
+
+import { InputQueue } from '../../async/input-queue.ts';
+import { Agent, type AgentInit } from '../../core/agent/agent.ts';
+import type { AgentEffect, AgentInput } from '../../core/agent/contract.ts';
+import type { StoredAssignments } from '../../core/agent/stored-assignments.ts';
+import { unreachable } from '../../core/base/assert.ts';
+import type { LabelChanges } from '../../core/model/labels.ts';
+import type { RuntimeName } from '../../core/model/spec/service.ts';
+import { ArtifactLoader } from '../../features/artifacts/node/artifact-loader.ts';
+import { ObjectSockets } from '../../features/artifacts/node/object-sockets.ts';
+import { TaskLoader } from '../../features/tasks/node/task-loader.ts';
+import type { Runtime } from '../../ports/runtime.ts';
+import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
+import { NeedLog } from '../../services/self-organising/node/need-log.ts';
+import { UsageMeter } from '../../services/self-organising/node/usage-meter.ts';
+import { NodeVolumes } from '../../services/volumes/node/node-volumes.ts';
+import { closeAll } from '../close-all.ts';
+import { ParentLink } from '../parent-link.ts';
+import { Retries } from '../retries.ts';
+import { SecretOpener } from '../secrets/secret-opener.ts';
+import type { AgentDriverComponents } from './agent-driver-components.ts';
+import { AssignmentsFile } from './assignments-file.ts';
+import { assignmentCompleter, type CompleteAssignment } from './complete-assignment.ts';
+import { DiskGuard } from './disk-guard.ts';
+import { HealthChecker } from './health-checker.ts';
+import { InstanceRunner } from './instance-runner.ts';
+import { NodeContentsDriver } from './node-contents.ts';
+import { NodeDevices } from './node-devices.ts';
+import { NodeLabels } from './node-labels.ts';
+import { NodeReadings } from './node-readings.ts';
+import { NodeRuntimes } from './node-runtimes.ts';
+import { OutputReader } from './output-reader.ts';
+import { StartTracker } from './start-tracker.ts';
+
+/** How often the free disk space is measured, at most. */
+const MEASURE_DISK_MS = 10_000;
+/** The longest sleep, so that a jump of the clock cannot delay anything for long. */
+const WAKE_MAX_MS = 60_000;
+
+export class AgentDriver {
+  readonly core: Agent;
+  readonly complete: CompleteAssignment;
+  readonly #components: AgentDriverComponents;
+  readonly #init: AgentInit;
+  readonly #runtimes: NodeRuntimes;
+  readonly #retries: Retries;
+  readonly #needs: NeedLog;
+  readonly #starts: StartTracker;
+  readonly #labels: NodeLabels;
+  readonly #secrets: SecretOpener;
+  readonly artifacts: ArtifactLoader;
+  readonly #runner: InstanceRunner;
+  readonly #health: HealthChecker;
+  readonly #usage: UsageMeter;
+  readonly #readings: NodeReadings;
+  readonly #file: AssignmentsFile;
+  readonly #parentLink: ParentLink;
+  /** The tasks of this node, which are no instances. */
+  readonly tasks: TaskLoader;
+  readonly #contents: NodeContentsDriver;
+  readonly #networks: InstanceNetworks;
+  readonly #objects: ObjectSockets;
+  readonly #devices: NodeDevices;
+  readonly volumes: NodeVolumes;
+  readonly #disk: DiskGuard;
+  readonly #inputs = new InputQueue<AgentInput>((input) => {
+    for (const effect of this.core.step(this.#components.clock.nowMs(), input))
+      this.#perform(effect);
+  });
+  #cancelWake: (() => void) | null = null;
+  #isClosed = false;
+  #hasFailed = false;
+  /** Resolves when the latest save has finished. */
+  #saving: Promise<void> = Promise.resolve();
+  #diskMeasuredMs = 0;
+  parentConnected = false;
+  parentProblem = '';
+
+  /** `address`: where this node's instances can be reached. */
+  constructor(components: AgentDriverComponents, init: AgentInit, address: () => string) {
+    const { clock, logger, secrets, startNotes, store } = components;
+    const output = new OutputReader(clock, (id) =>
+      this.#secrets.valuesOf(this.core.assignmentsOf(id)),
+    );
+    this.#components = components;
+    this.#init = init;
+    this.core = new Agent(init);
+    this.#needs = new NeedLog(logger);
+    this.#starts = new StartTracker(clock, startNotes);
+    this.#secrets = new SecretOpener(secrets);
+    this.#retries = new Retries({ clock, logger });
+    this.#file = new AssignmentsFile({ store, retries: this.#retries }, () => this.#measureDisk());
+    this.#runtimes = new NodeRuntimes(
+      { ...components, output },
+      {
+        exited: (id, { exitCode, reason }) => {
+          this.#networks.exited(id);
+          this.#handle({ type: 'instanceExited', id, exitCode, reason });
+        },
+        appeared: (runtime, found) => this.#handle({ type: 'runtimeAppeared', runtime, found }),
+        failed: this.#failed,
+      },
+    );
+    this.#labels = new NodeLabels({ store, retries: this.#retries }, init);
+    this.#networks = this.#createNetworks();
+    this.#devices = this.#createDevices();
+    this.volumes = this.#createVolumes();
+    const complete = assignmentCompleter(this.#labels, this.#secrets, (assignment) => ({
+      ...this.#networks.variablesOf(assignment.id),
+      ...this.#devices.variablesOf(assignment),
+    }));
+    this.complete = complete;
+    this.artifacts = new ArtifactLoader(components.openArtifacts, {
+      assignments: () => [...this.core.assignments, ...this.tasks.assignments],
+      outputs: () => this.tasks.outputs,
+    });
+    this.#objects = new ObjectSockets(components.objects, this.artifacts);
+    this.#runner = this.#createRunner(output, address);
+    this.#health = new HealthChecker({ ...components, runtimes: this.#runtimes, complete, output });
+    this.#usage = new UsageMeter({ ...components, runtimes: this.#runtimes });
+    this.#readings = new NodeReadings({ ...components, runtimes: this.#runtimes, core: this.core });
+    this.tasks = new TaskLoader(components.tasks, {
+      node: this.#labels,
+      artifacts: this.artifacts,
+      devices: this.#devices,
+      free: () => this.core.freeForTasks,
+      instanceTenants: () => this.core.tenants,
+      changed: (status) => this.#handle({ type: 'tasksChanged', ...status }),
+      failed: this.#failed,
+    });
+    this.#contents = new NodeContentsDriver({
+      ...components.contents,
+      retries: this.#retries,
+      node: this.#labels,
+      open: secrets.open,
+      changed: (reports) => this.#handle({ type: 'contentsChanged', reports }),
+      failed: this.#failed,
+    });
+    const watched = { ...components, core: this.core, runtimes: this.#runtimes, tasks: this.tasks };
+    this.#disk = new DiskGuard({ ...watched, failed: this.#failed }, (one) => this.#handle(one));
+    this.#parentLink = this.#createParentLink();
+  }
+
+  /** Restores the instances without any orchestrator, then connects to the parent. */
+  async start(): Promise<void> {
+    await this.#labels.restore();
+    await this.#networks.restore();
+    const saved = await this.#file.read();
+    const found = await this.#runtimes.open(this.#init.runtimes);
+    const running = new Set(found.flatMap((instance) => (instance.running ? instance.id : [])));
+    const assigned = (saved?.assignments ?? []).map(({ id }) => id);
+    this.#secrets.keepFilesOf([...assigned, ...found.map(({ id }) => id)]);
+    await this.#objects.restore((saved?.assignments ?? []).filter(({ id }) => running.has(id)));
+    const stopped = assigned.filter((id) => !running.has(id));
+    await this.#devices.restore(stopped);
+    await this.volumes.refresh(); // E8 needs them before the first start
+    const restored = { saved, found, diskStops: await this.#disk.start(assigned) };
+    this.#handle({ type: 'restored', ...restored, ...this.#starts.restore(stopped, running) });
+    this.#runtimes.detectMissing();
+    this.#devices.refresh();
+    await this.tasks.start();
+    await this.#devices.release((id) => !this.core.runtimeOf(id) && !this.tasks.isRunning(id));
+    await this.#contents.restore();
+    this.#parentLink.open();
+  }
+
+  runtime(name: RuntimeName): Runtime {
+    return this.#runtimes.get(name);
+  }
+
+  /** Releases all resources of this process; the instances run on. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancelWake?.();
+    this.#runtimes.stopDetection();
+    this.#retries.close();
+    this.#health.close();
+    this.#disk.close();
+    this.#networks.close();
+    this.#objects.close();
+    this.#starts.close(this.#hasFailed);
+    await closeAll([
+      () => this.#parentLink.close(),
+      () => this.#saving,
+      () => this.#usage.close(),
+      () => this.tasks.close(),
+      () => this.#contents.close(),
+      ...this.#components.runtimes.map((runtime) => () => runtime.close()),
+    ]);
+  }
+
+  #createVolumes(): NodeVolumes {
+    return new NodeVolumes({
+      folders: this.#components.volumes,
+      assignments: () => this.core.assignments,
+      changed: (reports) => this.#handle({ type: 'volumesChanged', reports }),
+    });
+  }
+
+  #createNetworks(): InstanceNetworks {
+    const { clock, hostPorts, logger, networkRules: rules, services, store } = this.#components;
+    return new InstanceNetworks({
+      ...{ ...services, clock, hostPorts, logger, rules, store },
+      hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
+      containerClient: async (id) => (await this.runtime('container').networkClient?.(id)) ?? null,
+      onRestored: () => this.#handle({ type: 'firewallRestored' }),
+    });
+  }
+
+  #createDevices(): NodeDevices {
+    const { devices: machine, logger, store } = this.#components;
+    return new NodeDevices({
+      ...{ logger, machine, store },
+      changed: (devices) => this.#handle({ type: 'devicesChanged', devices }),
+      lost: (id, reason) => this.#handle({ type: 'deviceLost', id, reason }),
+    });
+  }
+
+  #createRunner(output: OutputReader, address: () => string): InstanceRunner {
+    const { clock, hostPorts, logger, removedOutputs } = this.#components;
+    return new InstanceRunner({
+      networks: this.#networks,
+      objects: this.#objects,
+      volumes: this.volumes,
+      devices: this.#devices,
+      isParentConnected: () => this.parentConnected,
+      artifacts: this.artifacts,
+      clock,
+      logger,
+      hostPorts,
+      address,
+      runtimes: this.#runtimes,
+      starts: this.#starts,
+      retries: this.#retries,
+      complete: this.complete,
+      secrets: this.#secrets,
+      output,
+      removedOutputs,
+    });
+  }
+
+  #createParentLink(): ParentLink {
+    return new ParentLink(this.#components.parent, {
+      opened: (session) => {
+        this.#setParentState(true, '');
+        this.#disk.quotas.clear();
+        this.#handle({ type: 'uplinkOpened', session });
+      },
+      desiredReceived: (message) => {
+        if (message.diskQuotas) this.#disk.quotas.change(message.diskQuotas);
+        if (message.labels) this.#changeLabels(message.labels);
+        if (message.imageRetentionMs !== undefined)
+          this.#components.onImageRetention(message.imageRetentionMs);
+        this.#handle({ type: 'uplinkMessageReceived', message });
+        if (message.tasks) this.tasks.received(message.tasks);
+        const stopped = new Set(message.tasks?.stop);
+        const isTaskWanted = (id: string) => this.tasks.has(id) && !stopped.has(id);
+        this.artifacts.cancelUnless((id) => this.core.isStartWanted(id) || isTaskWanted(id));
+        if (message.contents) this.#contents.received(message.contents);
+      },
+      streamRequested: (id) => this.#components.onStreamRequest(id),
+      closed: (reason, silentMs) => {
+        this.#setParentState(false, reason);
+        this.#handle({ type: 'uplinkClosed', silentMs });
+      },
+    });
+  }
+
+  #setParentState(connected: boolean, problem: string): void {
+    if (connected !== this.parentConnected || problem !== this.parentProblem)
+      this.#components.logger.info({ connected, problem }, 'link to orchestrator');
+    this.parentConnected = connected;
+    this.parentProblem = problem;
+  }
+
+  #handle(input: AgentInput): void {
+    if (this.#isClosed) return;
+    if (!this.#inputs.take(input)) return;
+    this.#sleep();
+    if (input.type === 'instanceRemoved') this.tasks.roomChanged();
+  }
+
+  /** After `close`, the next start does what could not be done. */
+  readonly #failed = (error: Error): void => {
+    if (this.#isClosed) return;
+    this.#hasFailed = true;
+    this.#components.onFailure(error);
+  };
+
+  #sleep(): void {
+    const { clock, meter, parent } = this.#components;
+    this.#cancelWake?.();
+    const delayMs = Math.min(Math.max(this.core.nextWakeMs() - clock.nowMs(), 0), WAKE_MAX_MS);
+    this.#cancelWake = clock.startTimer(delayMs, () => {
+      this.#handle({
+        type: 'loadMeasured',
+        load: meter.load(),
+        ...this.#readings.take(),
+        roundTripMs: parent.roundTripMs?.(),
+        position: meter.position?.(),
+      });
+      if (Math.abs(clock.nowMs() - this.#diskMeasuredMs) >= MEASURE_DISK_MS) this.#measureDisk();
+      this.#devices.refresh();
+      this.#handle({ type: 'timePassed' });
+    });
+  }
+
+  #measureDisk(): void {
+    const { clock, meter } = this.#components;
+    this.#diskMeasuredMs = clock.nowMs();
+    const freeBytes = this.#file.isDiskFull ? 0 : meter.freeDiskBytes();
+    this.#handle({ type: 'diskMeasured', freeBytes });
+    if (this.core.isDiskFull) this.tasks.diskFull();
+    void this.volumes.refresh();
+  }
+
+  #perform(effect: AgentEffect): void {
+    switch (effect.type) {
+      case 'saveAssignments':
+        this.#save(effect.stored);
+        return;
+      case 'stageInstance':
+        this.#handleOutcome(this.#runner.stage(effect, (input) => this.#handle(input)));
+        return;
+      case 'startInstance':
+        this.#handleOutcome(this.#runner.start(effect, (input) => this.#handle(input)));
+        return;
+      case 'noteReady':
+        this.#starts.ready(effect.id);
+        return;
+      case 'changeFiles':
+        this.#handleOutcome(this.#runner.changeFiles(effect.assignment));
+        return;
+      case 'checkHealth':
+        this.#handleOutcome(this.#health.check(effect));
+        return;
+      case 'measureUsage':
+        this.#handleOutcome(this.#usage.measure(effect.assignments));
+        return;
+      case 'migrateInstance':
+      case 'endMigration':
+        this.#components.migrate?.(effect, (input) => this.#handle(input)).catch(this.#failed);
+        return;
+      case 'stopInstance':
+        this.#handleOutcome(this.#runner.stop(effect));
+        return;
+      case 'removeInstance':
+        this.#handleOutcome(this.#runner.remove(effect));
+        return;
+      case 'sendToParent':
+        this.#needs.reported(effect.message);
+        this.#parentLink.send(effect.message);
+        return;
+      case 'restartUplink':
+        this.#components.logger.warn({ reason: effect.reason }, 'link to orchestrator starts over');
+        this.#parentLink.reopen(effect.reason);
+        return;
+      default:
+        unreachable(effect);
+    }
+  }
+
+  #handleOutcome(outcome: Promise<AgentInput>): void {
+    outcome.then((input) => this.#handle(input)).catch(this.#failed);
+  }
+
+  #changeLabels(changes: LabelChanges): void {
+    const saved = this.#labels.change(changes).catch(this.#failed);
+    this.#saving = this.#saving.then(() => saved);
+    this.#contents.refresh();
+  }
+
+  /** One save at a time, in order: the newest state must be the last on disk. */
+  #save(stored: StoredAssignments): void {
+    const { epoch, version } = stored;
+    this.#saving = this.#saving
+      .then(() => this.#file.write(stored))
+      .then(() => this.#handle({ type: 'assignmentsSaved', epoch, version }))
+      .catch(this.#failed);
+  }
+}

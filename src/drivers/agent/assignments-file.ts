@@ -1,0 +1,58 @@
+/** Keeps the desired state of a node on its disk, as the document `wishes.json`. */
+import {
+  readStoredAssignments,
+  type StoredAssignments,
+  writeStoredAssignments,
+} from '../../core/agent/stored-assignments.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { Store } from '../../ports/store.ts';
+import type { Retries } from '../retries.ts';
+
+const DOCUMENT = 'wishes.json';
+
+export class AssignmentsFile {
+  readonly #store: Store;
+  readonly #retries: Retries;
+  readonly #diskFullChanged: () => void;
+  #isDiskFull = false;
+
+  /** `diskFullChanged` is called whenever `isDiskFull` has changed. */
+  constructor(
+    components: { readonly store: Store; readonly retries: Retries },
+    diskFullChanged: () => void,
+  ) {
+    this.#store = components.store;
+    this.#retries = components.retries;
+    this.#diskFullChanged = diskFullChanged;
+  }
+
+  /** Whether the latest write failed because the disk is full. */
+  get isDiskFull(): boolean {
+    return this.#isDiskFull;
+  }
+
+  /** null when nothing was ever saved. */
+  async read(): Promise<StoredAssignments | null> {
+    const content = await this.#store.read(DOCUMENT);
+    return content ? readStoredAssignments(new TextDecoder().decode(content)) : null;
+  }
+
+  /** Resolves once it is durable. The next write must wait for that: the newest state wins. */
+  write(stored: StoredAssignments): Promise<void> {
+    const content = new TextEncoder().encode(writeStoredAssignments(stored));
+    return this.#retries.untilDone('saving assignments', () => this.#tryWrite(content));
+  }
+
+  async #tryWrite(content: Uint8Array): Promise<void> {
+    const wasDiskFull = this.#isDiskFull;
+    try {
+      await this.#store.write(DOCUMENT, content);
+      this.#isDiskFull = false;
+    } catch (error) {
+      this.#isDiskFull = error instanceof CodedError && error.code === 'disk_full';
+      throw error;
+    } finally {
+      if (this.#isDiskFull !== wasDiskFull) this.#diskFullChanged();
+    }
+  }
+}

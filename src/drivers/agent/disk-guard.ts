@@ -1,0 +1,159 @@
+/**
+ * Watches the free space of a node's disk, and measures the files of instances and tasks when
+ * `DiskPressure` asks for it (ADR 0050).
+ */
+import { scopeOfAttempt, scopeOfInstance } from '../../core/access/scopes.ts';
+import type { Agent } from '../../core/agent/agent.ts';
+import type { AgentInput } from '../../core/agent/contract.ts';
+import { DiskPressure, type DiskWorkload } from '../../core/agent/disk-pressure.ts';
+import { isEqual } from '../../core/base/equal.ts';
+import { DiskQuotas } from '../../core/model/messages/disk-quotas.ts';
+import type { DiskUse, DiskVerdict } from '../../core/model/messages/disk-use.ts';
+import { volumeOwner } from '../../core/model/spec/volume.ts';
+import type { TaskLoader } from '../../features/tasks/node/task-loader.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { DiskMeter, Meter } from '../../ports/meter.ts';
+import type { Runtime } from '../../ports/runtime.ts';
+import type { Store } from '../../ports/store.ts';
+import { sha256 } from '../sha256.ts';
+import type { NodeRuntimes } from './node-runtimes.ts';
+
+/** A check is one statfs(2). */
+const CHECK_MS = 2_000;
+
+export interface DiskGuardComponents {
+  readonly clock: Clock;
+  readonly store: Store;
+  readonly meter: Pick<Meter, 'disk'>;
+  readonly runtimes: Pick<NodeRuntimes, 'get'>;
+  readonly tasks: Pick<TaskLoader, 'diskChecked' | 'running'>;
+  readonly core: Pick<Agent, 'assignments' | 'reports'>;
+  readonly failed: (error: Error) => void;
+}
+
+interface MeasurableWorkload extends DiskWorkload {
+  readonly runtime: () => Runtime;
+  /** Relative to the data directory. Null: it has no volumes. */
+  readonly volumeFolder: string | null;
+}
+
+export class DiskGuard {
+  /** What the parent has sent in the current session, or in the last one while it is offline. */
+  readonly quotas = new DiskQuotas();
+  readonly #components: DiskGuardComponents;
+  readonly #take: (input: AgentInput) => void;
+  /** The stopped instances that have a marker on disk. */
+  readonly #marked = new Set<string>();
+  #reported: unknown = null;
+  #cancelTimer: (() => void) | null = null;
+  #isClosed = false;
+
+  constructor(components: DiskGuardComponents, take: (input: AgentInput) => void) {
+    this.#take = take;
+    this.#components = components;
+  }
+
+  /** Returns the reasons of those instances that were stopped before a restart, by id. */
+  async start(ids: readonly string[]): Promise<DiskVerdict['stops']> {
+    const { clock, meter, store } = this.#components;
+    if (!meter.disk) return new Map();
+    for (const id of ids) if (await store.read(markerOf(id))) this.#marked.add(id);
+    const pressure = new DiskPressure(clock.elapsedMs(), meter.disk.space(), [...this.#marked]);
+    this.#schedule(pressure, meter.disk);
+    return new Map(pressure.stops);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancelTimer?.();
+  }
+
+  #schedule(pressure: DiskPressure, disk: DiskMeter): void {
+    const { clock, failed } = this.#components;
+    if (this.#isClosed) return;
+    this.#cancelTimer = clock.startTimer(CHECK_MS, () => {
+      this.#check(pressure, disk).then(() => this.#schedule(pressure, disk), failed);
+    });
+  }
+
+  async #check(pressure: DiskPressure, disk: DiskMeter): Promise<void> {
+    const { clock, tasks } = this.#components;
+    const workloads = this.#workloads();
+    const startedMs = clock.elapsedMs();
+    const due = new Set(pressure.check(startedMs, disk.space(), workloads));
+    if (due.size > 0) {
+      const uses = new Map<string, DiskUse>();
+      for (const workload of workloads) {
+        if (!due.has(workload.id) || this.#isClosed) continue;
+        const use = await measure(workload, disk).catch(() => null); // the engine may be down
+        if (use) uses.set(workload.id, use);
+      }
+      pressure.measured(clock.elapsedMs(), clock.elapsedMs() - startedMs, disk.space(), uses);
+    }
+    if (this.#isClosed) return;
+    const verdict = { warnings: new Map(pressure.warnings), stops: new Map(pressure.stops) };
+    const entries = [[...verdict.warnings], [...verdict.stops]];
+    if (!isEqual(entries, this.#reported)) {
+      this.#reported = entries;
+      this.#take({ type: 'diskChecked', verdict });
+      tasks.diskChecked(verdict);
+    }
+    await this.#mark(verdict.stops).catch(() => undefined); // the next check tries again
+  }
+
+  #workloads(): readonly MeasurableWorkload[] {
+    const { core, runtimes, tasks } = this.#components;
+    const workloads = new Map<string, MeasurableWorkload>();
+    // A successor that waits for its turn has written nothing, but already names the volumes.
+    const hasStarted = (id: string) =>
+      this.#marked.has(id) || core.reports.get(id)?.state !== 'SCHEDULED_NODE';
+    for (const { id, service, spec } of core.assignments)
+      if (!workloads.has(id) && hasStarted(id))
+        workloads.set(id, {
+          id,
+          declaredBytes: spec.resources.disk,
+          quotaBytes: this.quotas.isEmpty ? null : this.quotas.bytesOf(scopeOfInstance(id)),
+          runtime: () => runtimes.get(spec.runtime),
+          volumeFolder: spec.volumes.length > 0 ? `volumes/${volumeOwner(id, service)}` : null,
+        });
+    for (const { declaredBytes, id, runtime } of tasks.running) {
+      const quotaBytes = this.quotas.bytesOf(scopeOfAttempt(id));
+      workloads.set(id, {
+        id,
+        declaredBytes,
+        quotaBytes,
+        runtime: () => runtime,
+        volumeFolder: null,
+      });
+    }
+    return [...workloads.values()];
+  }
+
+  /** A marker is an empty document, because an empty file needs no free block. */
+  async #mark(stops: DiskVerdict['stops']): Promise<void> {
+    const { core, store } = this.#components;
+    for (const id of this.#marked) {
+      if (stops.has(id)) continue;
+      await store.remove(markerOf(id));
+      this.#marked.delete(id);
+    }
+    for (const id of stops.keys()) {
+      if (this.#marked.has(id) || !core.assignments.some((one) => one.id === id)) continue;
+      await store.write(markerOf(id), new Uint8Array());
+      this.#marked.add(id);
+    }
+  }
+}
+
+async function measure(workload: MeasurableWorkload, disk: DiskMeter): Promise<DiskUse> {
+  const { id, runtime, volumeFolder } = workload;
+  const own = (await runtime().writablePlaces?.(id)) ?? [];
+  if (volumeFolder === null) return disk.measure(own);
+  // The volumes of a container's image are in this folder too, and must not count twice.
+  const outside = own.filter(({ path }) => !path.includes(`/${volumeFolder}/`));
+  return disk.measure([...outside, { path: volumeFolder }]);
+}
+
+function markerOf(id: string): string {
+  return `disk-stop-${sha256(id).slice(0, 32)}`;
+}

@@ -1,0 +1,142 @@
+/**
+ * The configs and secrets that this node gets as files. They are also in a document, secrets
+ * sealed. So the node has them after a reboot without its orchestrator.
+ */
+import * as z from 'zod/mini';
+import { isEqual } from '../../core/base/equal.ts';
+import { parseJson } from '../../core/base/parse-json.ts';
+import { tolerant } from '../../core/model/compatibility.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { reportedReason } from '../../core/model/messages/messages.ts';
+import {
+  type ContentsOrders,
+  type ContentsReport,
+  type NodeContents,
+  nodeContentsSchema,
+} from '../../core/model/messages/node-contents.ts';
+import { type PlaceValues, withNodeValues } from '../../core/model/spec/templates.ts';
+import type { NodeFiles } from '../../ports/node-files.ts';
+import type { Store } from '../../ports/store.ts';
+import type { Retries } from '../retries.ts';
+import { openTexts } from '../secrets/sealed-texts.ts';
+
+const DOCUMENT = 'contents.json';
+const storedSchema = tolerant(z.array(nodeContentsSchema));
+
+export interface NodeContentsSupport {
+  /** The same during the whole life of the node, also while it works in a formed cluster. */
+  readonly store: Store;
+  readonly files: NodeFiles;
+}
+
+export interface NodeContentsComponents extends NodeContentsSupport {
+  readonly retries: Retries;
+  readonly node: PlaceValues;
+  /** Opens a text that was sealed to the key of this node. Throws if it was not. */
+  readonly open: (sealed: string) => string;
+  readonly changed: (reports: readonly ContentsReport[]) => void;
+  readonly failed: (error: Error) => void;
+}
+
+export class NodeContentsDriver {
+  readonly #components: NodeContentsComponents;
+  readonly #wanted = new Map<string, NodeContents>();
+  /** What the document has. Nothing else has files. */
+  #stored: readonly NodeContents[] = [];
+  #isDue = false;
+  #working: Promise<void> | null = null;
+
+  constructor(components: NodeContentsComponents) {
+    this.#components = components;
+  }
+
+  async restore(): Promise<void> {
+    const content = await this.#components.store.read(DOCUMENT);
+    if (content === null) return;
+    const stored = storedSchema.safeParse(parseJson(new TextDecoder().decode(content)));
+    if (!stored.success) throw new CodedError('data_dir_corrupt', DOCUMENT);
+    this.#stored = stored.data;
+    for (const one of stored.data) this.#wanted.set(one.id, one);
+    // After a reboot, the memory has no secrets.
+    await this.#write().catch(() => this.refresh());
+  }
+
+  received({ set, unset }: ContentsOrders): void {
+    for (const id of unset) this.#wanted.delete(id);
+    for (const one of set) this.#wanted.set(one.id, one);
+    this.refresh();
+  }
+
+  /** Also called when the labels of the node have changed, which texts can contain. */
+  refresh(): void {
+    this.#isDue = true;
+    this.#working ??= this.#writeUntilDone();
+  }
+
+  /** Call it after the retries have ended. */
+  async close(): Promise<void> {
+    await this.#working;
+  }
+
+  async #writeUntilDone(): Promise<void> {
+    const { failed, retries } = this.#components;
+    try {
+      while (this.#isDue) await retries.untilDone('writing configs', () => this.#write());
+    } catch (error) {
+      failed(error as Error);
+    }
+    this.#working = null;
+  }
+
+  /** Rejects if a repetition may help. */
+  async #write(): Promise<void> {
+    this.#isDue = false;
+    const { changed, files, store } = this.#components;
+    const wanted = [...this.#wanted.values()];
+    for (const { id } of this.#stored) if (!this.#wanted.has(id)) await files.remove(id);
+    if (!isEqual(wanted, this.#stored))
+      await store.write(DOCUMENT, new TextEncoder().encode(JSON.stringify(wanted)));
+    this.#stored = wanted;
+    const reports: ContentsReport[] = [];
+    let failure: unknown = null;
+    for (const one of wanted) {
+      const values = this.#valuesOf(one);
+      if (values === null) continue;
+      let { problem } = values;
+      try {
+        if (problem === '') await files.write(one.id, values.texts);
+      } catch (error) {
+        problem = reportedReason(error instanceof Error ? error.message : String(error));
+        const isPermanent = error instanceof CodedError && error.code === 'node_unsuitable';
+        if (!isPermanent) failure ??= error;
+      }
+      const { digest, id } = one;
+      reports.push(
+        problem === ''
+          ? { id, digest, ready: 1, lacking: 0, examples: [] }
+          : { id, digest, ready: 0, lacking: 1, examples: [{ node: '', reason: problem }] },
+      );
+    }
+    changed(reports);
+    if (failure !== null) throw failure;
+  }
+
+  /** Null: they are sealed for another key. The parent sends them again in the next session. */
+  #valuesOf({ data, sealed }: NodeContents): {
+    readonly texts: Readonly<Record<string, string>>;
+    readonly problem: string;
+  } | null {
+    const { node, open } = this.#components;
+    if (sealed)
+      try {
+        const [texts] = openTexts(sealed, open);
+        return texts ? { texts, problem: '' } : null;
+      } catch {
+        return null;
+      }
+    const { missing, spec } = withNodeValues({ env: data, files: [] }, node);
+    // The node does not know its name at the root, such as ulm/n2.
+    const how = 'tendril node label NODE KEY=VALUE';
+    return { texts: spec.env, problem: missing === null ? '' : `has no ${missing}: ${how}` };
+  }
+}

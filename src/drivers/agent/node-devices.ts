@@ -1,0 +1,216 @@
+/**
+ * Gives instances and tasks particular devices of the node (ADR 0039). The cores only count them.
+ *
+ * Invariants:
+ *  DV1. A device has at most one user. A claim is durable before its user gets the device.
+ *  DV2. A user keeps its devices across restarts, as long as they are plugged in.
+ *  DV3. After a release, each file has the group and the mode that it had before.
+ */
+import * as z from 'zod/mini';
+import { SerialQueue } from '../../async/serial-queue.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import { parseJson } from '../../core/base/parse-json.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { type Assignment, reportedReason } from '../../core/model/messages/messages.ts';
+import {
+  DEVICE_TEXT_LENGTH,
+  type DeviceReport,
+  deviceVariable,
+} from '../../core/model/spec/devices.ts';
+import type { ClaimedDevices, Device, DeviceFile, MachineDevices } from '../../ports/devices.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { Store } from '../../ports/store.ts';
+
+const DOCUMENT = 'devices.json';
+
+interface DeviceClaim {
+  readonly user: string;
+  readonly device: Device;
+  /** As they were before the claim. */
+  readonly files: readonly DeviceFile[];
+}
+
+export interface NodeDevicesComponents {
+  readonly machine: MachineDevices;
+  readonly store: Store;
+  readonly logger: Logger;
+  /** Gets all devices after each change. */
+  readonly changed: (devices: readonly DeviceReport[]) => void;
+  /** A device has disappeared while `user` had it. */
+  readonly lost: (user: string, reason: string) => void;
+}
+
+export class NodeDevices {
+  readonly #components: NodeDevicesComponents;
+  readonly #saves = new SerialQueue();
+  #present: readonly Device[] = [];
+  #claims: readonly DeviceClaim[] = [];
+
+  constructor(components: NodeDevicesComponents) {
+    this.#components = components;
+  }
+
+  /**
+   * Reads the claims from before a restart. `refresh` has to follow. `stopped`: the instances that
+   * have to start again. After a reboot, their devices are new files at the same paths (DV2).
+   */
+  async restore(stopped: readonly string[]): Promise<void> {
+    const content = await this.#components.store.read(DOCUMENT);
+    if (content === null) return;
+    const stored = claimsSchema().safeParse(parseJson(new TextDecoder().decode(content)));
+    if (!stored.success) throw new CodedError('data_dir_corrupt', DOCUMENT, [], stored.error);
+    this.#claims = stored.data;
+    const earlier = this.#claims.filter(({ user }) => stopped.includes(user));
+    this.#drop(earlier);
+    const present = this.#components.machine.list();
+    for (const { device, user } of earlier)
+      this.#add(
+        user,
+        present.filter(({ kind, path }) => kind === device.kind && path === device.path),
+      );
+  }
+
+  /** Finds the devices that were plugged in or out. */
+  refresh(): void {
+    if (this.#components.machine.mayHaveChanged()) this.#list();
+  }
+
+  /** undefined: the spec asks for none. Rejects with `device_missing`. */
+  async claim({ id: user, spec }: Assignment): Promise<ClaimedDevices | undefined> {
+    const wanted = Object.entries(spec.resources.devices ?? {});
+    if (wanted.length === 0) return undefined;
+    const { machine } = this.#components;
+    this.#list(user);
+    this.#add(
+      user,
+      wanted.flatMap(([kind, count]) => this.#choose(user, kind, count)),
+    );
+    await this.#save(); // DV1
+    const own = this.#claimsOf(user);
+    return {
+      list: own.map(({ device }) => device),
+      allow: (gid) => {
+        for (const file of own.flatMap(({ files }) => files)) machine.allow(file, gid);
+      },
+    };
+  }
+
+  /** Tells a program where its devices are. A guest has paths of its own. */
+  variablesOf({ id: user, spec }: Assignment): Record<string, string> {
+    if (spec.runtime === 'vm') return {};
+    const variables: Record<string, string> = {};
+    const add = (name: string, value: string) => {
+      variables[name] = name in variables ? `${variables[name]},${value}` : value;
+    };
+    for (const { device } of this.#claimsOf(user)) {
+      add(deviceVariable(device.kind), device.path);
+      if (device.nvidiaId !== undefined) add('CUDA_VISIBLE_DEVICES', device.nvidiaId);
+    }
+    return variables;
+  }
+
+  /** To be called when no process of the users runs any more. */
+  async release(isEnded: (user: string) => boolean): Promise<void> {
+    const ended = this.#claims.filter(({ user }) => isEnded(user));
+    if (ended.length === 0) return;
+    this.#drop(ended);
+    // A full disk must not keep an instance from ending. The next start releases them again.
+    await this.#save().catch((error) =>
+      this.#components.logger.warn({ problem: String(error) }, `cannot write ${DOCUMENT}`),
+    );
+  }
+
+  #add(user: string, devices: readonly Device[]): void {
+    const { machine } = this.#components;
+    const added = devices.map((device) => {
+      const files = device.files.flatMap((file) => machine.inspect(file) ?? []);
+      return { user, device, files };
+    });
+    this.#claims = [...this.#claims, ...added];
+  }
+
+  #claimsOf(user: string): readonly DeviceClaim[] {
+    return this.#claims.filter((claim) => claim.user === user);
+  }
+
+  #userOf({ path }: Device): string | undefined {
+    return this.#claims.find(({ device }) => device.path === path)?.user;
+  }
+
+  /** The free devices that `user` needs besides those that it has (DV2). */
+  #choose(user: string, kind: string, count: number): readonly Device[] {
+    const own = this.#claimsOf(user).filter(({ device }) => device.kind === kind);
+    const missing = Math.max(0, count - own.length);
+    const free = this.#present.filter((one) => one.kind === kind && !this.#userOf(one));
+    if (free.length >= missing) return free.slice(0, missing);
+    const detail = `needs ${count} of kind ${kind}, and finds ${own.length + free.length}`;
+    throw new CodedError('device_missing', detail);
+  }
+
+  /** `starting`: a user that is about to get new devices, and so loses nothing. */
+  #list(starting?: string): void {
+    const { logger, lost, machine } = this.#components;
+    const gone = this.#claims.filter(
+      ({ device, files: [first] }) => !first || machine.inspect(device.path)?.inode !== first.inode,
+    );
+    this.#drop(gone);
+    // A device in use stays as it was claimed: its user may have taken it from its driver.
+    const claimed = this.#claims.map(({ device }) => device);
+    const free = machine.list().filter((device) => !this.#userOf(device));
+    this.#present = withinLimits([...claimed, ...free]);
+    const ignored = claimed.length + free.length - this.#present.length;
+    if (ignored > 0) logger.warn({ ignored }, 'has too many devices; see docs/reference/limits.md');
+    this.#report();
+    for (const { device, user } of gone) {
+      logger.warn({ device: device.path, user }, 'a device in use has disappeared');
+      if (user !== starting) lost(user, `its ${device.kind} ${device.path} has disappeared`);
+    }
+  }
+
+  /** DV3. */
+  #drop(claims: readonly DeviceClaim[]): void {
+    const { logger, machine } = this.#components;
+    for (const file of claims.flatMap(({ files }) => files)) {
+      try {
+        machine.restore(file);
+      } catch (error) {
+        logger.warn({ problem: String(error) }, `cannot restore the group of ${file.path}`);
+      }
+    }
+    this.#claims = this.#claims.filter((claim) => !claims.includes(claim));
+  }
+
+  async #save(): Promise<void> {
+    this.#report();
+    const content = new TextEncoder().encode(JSON.stringify(this.#claims));
+    await this.#saves.run(() => this.#components.store.write(DOCUMENT, content));
+  }
+
+  #report(): void {
+    const shown = (text: string) => reportedReason(text).slice(0, DEVICE_TEXT_LENGTH);
+    const reports = this.#present.map((device) => {
+      const user = this.#userOf(device);
+      const report = { kind: device.kind, path: shown(device.path), model: shown(device.model) };
+      return user === undefined ? report : { ...report, user };
+    });
+    this.#components.changed(reports.sort((a, b) => (a.path < b.path ? -1 : 1)));
+  }
+}
+
+/** The parent would refuse a report with more. */
+function withinLimits(devices: readonly Device[]): readonly Device[] {
+  const kinds = [...new Set(devices.map(({ kind }) => kind))].slice(0, limits.deviceKinds);
+  return devices.filter(({ kind }) => kinds.includes(kind)).slice(0, limits.nodeDevices);
+}
+
+/** A function, so that a node without claims does not have it in memory. */
+function claimsSchema() {
+  const [text, number] = [z.string(), z.number()];
+  const device = z.object({
+    ...{ kind: text, path: text, model: text },
+    files: z.array(text),
+    nvidiaId: z.optional(text),
+  });
+  const file = z.object({ path: text, inode: number, gid: number, mode: number });
+  return z.array(z.object({ user: text, device, files: z.array(file) }));
+}

@@ -1,0 +1,54 @@
+/**
+ * The labels of a node, for the templates of its services: those that it announces, with the
+ * changes that its parent has sent. The changes are kept on disk, because instances also start
+ * without the parent.
+ */
+import { isEqual } from '../../core/base/equal.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { type LabelChanges, labelChangesSchema, withChanges } from '../../core/model/labels.ts';
+import type { PlaceValues } from '../../core/model/spec/templates.ts';
+import type { Store } from '../../ports/store.ts';
+import type { Retries } from '../retries.ts';
+
+const DOCUMENT = 'labels.json';
+
+export class NodeLabels implements PlaceValues {
+  readonly #components: { readonly store: Store; readonly retries: Retries };
+  readonly #announced: PlaceValues;
+  #changes: LabelChanges = {};
+
+  constructor(
+    components: { readonly store: Store; readonly retries: Retries },
+    announced: PlaceValues,
+  ) {
+    this.#components = components;
+    this.#announced = announced;
+  }
+
+  get name(): string {
+    return this.#announced.name;
+  }
+
+  get labels(): Readonly<Record<string, string>> {
+    return withChanges(this.#announced.labels, this.#changes);
+  }
+
+  async restore(): Promise<void> {
+    const content = await this.#components.store.read(DOCUMENT);
+    if (content === null) return;
+    try {
+      this.#changes = labelChangesSchema.parse(JSON.parse(new TextDecoder().decode(content)));
+    } catch (cause) {
+      throw new CodedError('data_dir_corrupt', DOCUMENT, [], cause);
+    }
+  }
+
+  /** Resolves once the changes are on disk. They count at once. */
+  async change(changes: LabelChanges): Promise<void> {
+    if (isEqual(changes, this.#changes)) return;
+    this.#changes = changes;
+    const { retries, store } = this.#components;
+    const content = new TextEncoder().encode(JSON.stringify(changes));
+    await retries.untilDone('saving labels', () => store.write(DOCUMENT, content));
+  }
+}

@@ -1,0 +1,119 @@
+/**
+ * The runtimes of a node: lists the instances that they have, reports their exits with what they
+ * have printed last, and finds runtimes that become available after the start.
+ */
+import { KeyedQueue } from '../../async/keyed-queue.ts';
+import type { RecoveredInstance } from '../../core/agent/contract.ts';
+import { must } from '../../core/base/assert.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { reasonWithOutput } from '../../core/model/messages/messages.ts';
+import type { RuntimeName } from '../../core/model/spec/service.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { Runtime, RuntimeExit, RuntimeListener } from '../../ports/runtime.ts';
+import { logDefect } from '../log-defect.ts';
+import type { OutputReader } from './output-reader.ts';
+
+export interface NodeRuntimesComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** All that this node supports, available or not. */
+  readonly runtimes: readonly Runtime[];
+  readonly output: OutputReader;
+}
+
+export interface NodeRuntimesListener extends RuntimeListener {
+  /** `runtime` has become available, with these instances from before. */
+  appeared(runtime: RuntimeName, found: readonly RecoveredInstance[]): void;
+  failed(error: Error): void;
+}
+
+/** When a machine boots, Docker can become available later than tendril. */
+const DETECT_EACH_MS = 30_000;
+
+export class NodeRuntimes {
+  readonly #components: NodeRuntimesComponents;
+  readonly #listener: NodeRuntimesListener;
+  readonly #runtimes: ReadonlyMap<RuntimeName, Runtime>;
+  readonly #available = new Set<RuntimeName>();
+  /** Exits that are about to be reported, by instance. */
+  readonly #exits = new KeyedQueue();
+  #cancelDetection: (() => void) | null = null;
+
+  constructor(components: NodeRuntimesComponents, listener: NodeRuntimesListener) {
+    this.#components = components;
+    this.#listener = listener;
+    this.#runtimes = new Map(components.runtimes.map((runtime) => [runtime.name, runtime]));
+  }
+
+  get(name: RuntimeName): Runtime {
+    return must(this.#runtimes.get(name), `runtime ${name}`);
+  }
+
+  /** Opens all runtimes. Returns the instances of those that `detected` names. */
+  async open(detected: readonly RuntimeName[]): Promise<readonly RecoveredInstance[]> {
+    const found: RecoveredInstance[] = [];
+    for (const runtime of this.#runtimes.values()) {
+      await runtime.open({ exited: (id, exit) => this.#exited(runtime, id, exit) });
+      const instances = detected.includes(runtime.name) ? await this.#list(runtime) : null;
+      if (instances === null) continue;
+      this.#available.add(runtime.name);
+      found.push(...instances);
+    }
+    return found;
+  }
+
+  /**
+   * Resolves when the earlier exits of the instance were reported. Otherwise they could seem to be
+   * those of its next run.
+   */
+  async exitsReported(id: string): Promise<void> {
+    await this.#exits.run(id, async () => undefined);
+  }
+
+  /** Looks for the missing runtimes from time to time, until all are available. */
+  detectMissing(): void {
+    const missing = [...this.#runtimes.values()].filter(({ name }) => !this.#available.has(name));
+    if (missing.length === 0) return;
+    this.#cancelDetection = this.#components.clock.startTimer(DETECT_EACH_MS, () => {
+      this.#detect(missing)
+        .then(() => this.detectMissing())
+        .catch((error) => this.#listener.failed(error));
+    });
+  }
+
+  stopDetection(): void {
+    this.#cancelDetection?.();
+  }
+
+  #exited(runtime: Runtime, id: string, exit: RuntimeExit): void {
+    const report = async () => {
+      const message = await this.#components.output.readMessage(runtime, id);
+      this.#listener.exited(id, { ...exit, reason: reasonWithOutput(exit.reason, message) });
+    };
+    this.#exits.run(id, report).catch((error) => this.#listener.failed(error));
+  }
+
+  async #detect(missing: readonly Runtime[]): Promise<void> {
+    for (const runtime of missing) {
+      const { available, detail } = await runtime.detect();
+      const found = available ? await this.#list(runtime) : null;
+      if (found === null) continue;
+      this.#components.logger.info({ runtime: runtime.name, detail }, 'runtime has come up');
+      this.#available.add(runtime.name);
+      this.#listener.appeared(runtime.name, found);
+    }
+  }
+
+  /** null when the runtime does not answer: it counts as missing then. */
+  async #list(runtime: Runtime): Promise<readonly RecoveredInstance[] | null> {
+    const { logger } = this.#components;
+    try {
+      return (await runtime.list()).map((instance) => ({ ...instance, runtime: runtime.name }));
+    } catch (error) {
+      if (!(error instanceof CodedError)) logDefect(logger, error, `list of ${runtime.name}`);
+      logger.warn({ runtime: runtime.name, problem: String(error) }, 'instances cannot be listed');
+      return null;
+    }
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * Reads the end of the output of an instance: to say why it has failed, and to keep it after the
+ * instance was removed. Output is a help, so an instance does not wait for it for long, and without
+ * it all goes on.
+ */
+import { limits } from '../../core/base/limits/limits.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { LogQuery, Runtime } from '../../ports/runtime.ts';
+import { OutputTail } from './output-tail.ts';
+
+/** Usually more than `limits.outputTailBytes`. */
+const READ_LINES = 1_000;
+/** A container engine may not answer. */
+const READ_MS = 2_000;
+
+/** The values of the secrets of an instance. null: they cannot be opened. */
+export type SecretsOf = (id: string) => readonly string[] | null;
+
+export class OutputReader {
+  readonly #clock: Clock;
+  readonly #secretsOf: SecretsOf;
+
+  constructor(clock: Clock, secretsOf: SecretsOf) {
+    this.#clock = clock;
+    this.#secretsOf = secretsOf;
+  }
+
+  /** The line of the output that explains a failure. */
+  async readMessage(runtime: Runtime, id: string): Promise<string> {
+    return this.messageOf(id, await this.read(runtime, id));
+  }
+
+  /**
+   * The line of this output of the instance that explains a failure. More people can read reasons
+   * than secrets, so it contains no secret of the instance. Empty if these are not known.
+   */
+  messageOf(id: string, output: OutputTail): string {
+    const secrets = this.#secretsOf(id);
+    return secrets === null ? '' : output.messageWithout(secrets);
+  }
+
+  /** The end of this output of a task, without its secrets. Empty if these are not known. */
+  endOf(id: string, output: OutputTail): string {
+    const secrets = this.#secretsOf(id);
+    return secrets === null ? '' : output.endWithout(secrets, limits.taskOutputLength);
+  }
+
+  async read(runtime: Runtime, id: string): Promise<OutputTail> {
+    const tail = new OutputTail();
+    await this.#readInTime(runtime, id, { tailLines: READ_LINES }, (chunk) => tail.add(chunk));
+    return tail;
+  }
+
+  /** The last lines with their times, to keep them after the removal of the instance. */
+  async readToKeep(runtime: Pick<Runtime, 'logs'>, id: string): Promise<Uint8Array> {
+    const maxBytes = limits.removedOutputBytes;
+    const chunks: Uint8Array[] = [];
+    let bytes = 0;
+    const query = { tailLines: limits.removedOutputLines, timestamps: true };
+    await this.#readInTime(runtime, id, query, (chunk) => {
+      chunks.push(chunk);
+      bytes += chunk.length;
+      while (bytes - (chunks[0]?.length ?? 0) > maxBytes) bytes -= chunks.shift()?.length ?? 0;
+    });
+    const output = Buffer.concat(chunks);
+    if (bytes <= maxBytes) return output;
+    // A line without its beginning has no time.
+    const cut = output.indexOf('\n', bytes - maxBytes - 1);
+    return output.subarray(cut < 0 ? bytes : cut + 1);
+  }
+
+  async #readInTime(
+    runtime: Pick<Runtime, 'logs'>,
+    id: string,
+    selection: Pick<LogQuery, 'tailLines' | 'timestamps'>,
+    add: (chunk: Uint8Array) => void,
+  ): Promise<void> {
+    const abort = new AbortController();
+    const { signal } = abort;
+    const read = async (): Promise<void> => {
+      for await (const chunk of runtime.logs(id, { ...selection, follow: false, signal }))
+        add(chunk);
+    };
+    let cancelTimer = () => {};
+    const isLate = new Promise<void>((resolve) => {
+      cancelTimer = this.#clock.startTimer(READ_MS, () => {
+        abort.abort();
+        resolve();
+      });
+    });
+    // The runtime does not know an instance that never started.
+    await Promise.race([read().catch(() => undefined), isLate]);
+    cancelTimer();
+  }
+}

@@ -1,0 +1,34 @@
+/** The end of the output of a program, and the line of it that explains a failure. */
+import { limits } from '../../core/base/limits/limits.ts';
+import { hideValues } from '../../core/model/spec/secrets.ts';
+
+/** Lines of a stack trace or an object are indented. Node prints its version after them. */
+const DETAIL = /^(\s|[\^}\])]|Node\.js v\d)/;
+
+export class OutputTail {
+  /** The last `limits.outputTailBytes` of what was added. */
+  #bytes: Buffer = Buffer.alloc(0);
+
+  add(chunk: Uint8Array): void {
+    const joined = Buffer.concat([this.#bytes, chunk.subarray(-limits.outputTailBytes)]);
+    this.#bytes = joined.subarray(-limits.outputTailBytes);
+  }
+
+  /** The last characters, without these secret values. */
+  endWithout(secrets: readonly string[], length: number): string {
+    const text = this.#bytes.toString();
+    const shown = secrets.length === 0 ? text : hideValues(text, secrets, text.length);
+    return shown.slice(-length);
+  }
+
+  /**
+   * The last line that is not a detail of the lines before it, without these secret values. Empty
+   * if there is no output.
+   */
+  messageWithout(secrets: readonly string[]): string {
+    const lines = this.#bytes.toString().split('\n');
+    const written = lines.filter((line) => line.trim() !== '');
+    const line = written.findLast((one) => !DETAIL.test(one)) ?? written.at(-1) ?? '';
+    return hideValues(line.trim(), secrets, limits.outputLineLength);
+  }
+}

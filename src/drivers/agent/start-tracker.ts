@@ -1,0 +1,97 @@
+/**
+ * Notes which instances are being started, so that the next life of tendril knows if a start has
+ * ended this one (core/agent/crashed-starts.ts), and which instances have yet to become ready.
+ */
+import type { Clock } from '../../ports/clock.ts';
+import type { StartNotes } from '../../ports/start-notes.ts';
+
+/**
+ * Delay before a finished start is removed from the notes: a crash may follow the start with a
+ * delay.
+ */
+const KEPT_MS = 1_000;
+
+export class StartTracker {
+  readonly #clock: Clock;
+  readonly #notes: StartNotes;
+  /** How often in a row earlier lives have crashed during the start of an instance. */
+  readonly #crashes = new Map<string, number>();
+  /** Starts under way. */
+  readonly #begun = new Set<string>();
+  /** Starts that were over a moment ago, with an instance that runs or without. */
+  readonly #finished = new Set<string>();
+  /** Not ready since their start. */
+  readonly #unready = new Set<string>();
+  #cancelRemoval: (() => void) | null = null;
+  #isClosed = false;
+
+  constructor(clock: Clock, notes: StartNotes) {
+    this.#clock = clock;
+    this.#notes = notes;
+  }
+
+  /**
+   * How often in a row tendril has crashed during the start of an instance that does not run, and
+   * which running ones have not been ready.
+   */
+  restore(
+    stopped: Iterable<string>,
+    running: Iterable<string>,
+  ): { readonly startCrashes: ReadonlyMap<string, number>; readonly unready: ReadonlySet<string> } {
+    const { crashes, unready } = this.#notes.read();
+    for (const id of stopped) {
+      const times = crashes.get(id) ?? 0;
+      if (times > 0) this.#crashes.set(id, times);
+    }
+    for (const id of running) if (unready.has(id)) this.#unready.add(id);
+    return { startCrashes: new Map(this.#crashes), unready: new Set(this.#unready) };
+  }
+
+  begin(id: string): void {
+    this.#finished.delete(id);
+    this.#begun.add(id);
+    this.#unready.add(id);
+    this.#write();
+  }
+
+  finish(id: string): void {
+    if (this.#isClosed) return;
+    this.#finished.add(id);
+    this.#cancelRemoval ??= this.#clock.startTimer(KEPT_MS, () => {
+      this.#cancelRemoval = null;
+      for (const over of this.#finished) this.#endStart(over);
+      this.#write();
+    });
+  }
+
+  /** The instance is ready. */
+  ready(id: string): void {
+    if (this.#unready.delete(id)) this.#write();
+  }
+
+  forget(id: string): void {
+    this.#endStart(id);
+    this.#unready.delete(id);
+  }
+
+  /** `isCrash`: tendril ends because of a defect, which one of the starts may have caused. */
+  close(isCrash: boolean): void {
+    this.#isClosed = true;
+    this.#cancelRemoval?.();
+    if (!isCrash) this.#notes.write({ crashes: new Map(), unready: this.#unready });
+  }
+
+  #endStart(id: string): void {
+    for (const ids of [this.#crashes, this.#begun, this.#finished]) ids.delete(id);
+  }
+
+  /**
+   * As it will be if tendril crashes now. Instances that have yet to start keep the count of
+   * earlier lives.
+   */
+  #write(): void {
+    const crashes = new Map(this.#crashes);
+    for (const id of this.#begun) crashes.set(id, (this.#crashes.get(id) ?? 0) + 1);
+    this.#notes.write({ crashes, unready: this.#unready });
+  }
+}

@@ -1,0 +1,116 @@
+/**
+ * Turns tokens into principals, and remembers where each token was used last. That is in memory
+ * only, so a read writes nothing to the log (ADR 0041).
+ */
+import type { UserToken } from '../../core/access/access-index.ts';
+import { type Identity, type Principal, principalOfRole } from '../../core/access/principal.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import { ok, type Result, refused } from '../../core/base/result.ts';
+import type { TokenRecord } from '../../core/model/messages/membership.ts';
+import { isIdToken, type OidcUser } from '../../core/model/oidc.ts';
+import type { ClientRequest, RequestRefusal } from '../../core/model/requests.ts';
+import { hasExpired, parseToken, type Token } from '../../core/model/token.ts';
+import type { TokenUse, TokenView } from '../../core/model/views/views.ts';
+import { accessIndexOf } from '../../core/orchestrator/access/access-state.ts';
+import { refuseEscalation } from '../../core/orchestrator/access/escalation.ts';
+import { refuseHostAccess } from '../../core/orchestrator/access/host-requests.ts';
+import { checkToken, type TokenRefusal } from '../../core/orchestrator/children/admission.ts';
+import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import { refuseRequest } from '../../core/orchestrator/state/request-handler.ts';
+import { tokenViews } from '../../core/orchestrator/views/views.ts';
+import type { Clock } from '../../ports/clock.ts';
+
+export interface AuthenticatorComponents {
+  readonly clock: Clock;
+  /** Missing: this orchestrator accepts no ID tokens. */
+  readonly oidcUserOf?: (token: string) => Result<OidcUser, RequestRefusal>;
+  /** Whether the token was signed for this cluster. Missing: no user from above is accepted. */
+  readonly verifySiteToken?: (token: Token, siteKey: string) => boolean;
+  readonly driver: { readonly core: Pick<Orchestrator, 'isInformed' | 'state'> };
+}
+
+export class Authenticator {
+  readonly #components: AuthenticatorComponents;
+  /** By the id of the token, newest first. */
+  readonly #uses = new Map<string, readonly TokenUse[]>();
+
+  constructor(components: AuthenticatorComponents) {
+    this.#components = components;
+  }
+
+  /** `address`: of the client, if this counts as a use of the token. */
+  authenticate(tokenText: string, address?: string): Result<Principal, RequestRefusal> {
+    const { driver, oidcUserOf } = this.#components;
+    if (oidcUserOf && isIdToken(tokenText)) {
+      const user = oidcUserOf(tokenText);
+      if (!user.ok) return user;
+      return ok(this.principalOf({ name: user.value.name, level: 0, groups: user.value.groups }));
+    }
+    const parsed = parseToken(tokenText);
+    if (!parsed.ok) return refuseRequest(parsed.error, '');
+    const { id } = parsed.value;
+    const checked = this.#check(parsed.value);
+    if (!checked.ok)
+      return checked.error === 'token_unknown' && !driver.core.isInformed
+        ? refuseRequest('no_quorum', 'this replica has not heard of a leader since it was started')
+        : refuseRequest(checked.error, '');
+    const found = checked.value;
+    const token = { id, expiresAtMs: found.expiresAtMs };
+    if (address !== undefined) this.#noteUse(id, address);
+    if ('owner' in found) return ok({ ...this.principalOf(found.owner), token });
+    if (found.role === 'admin' || found.role === 'viewer')
+      return ok({ ...principalOfRole(`token ${id}`, found.role), token });
+    return refuseRequest('forbidden', `a token of role ${found.role} is for joining only`);
+  }
+
+  principalOf(identity: Identity): Principal {
+    return accessIndexOf(this.#state).principalOf(identity);
+  }
+
+  refuseEscalation(principal: Principal, request: ClientRequest): RequestRefusal | null {
+    const state = this.#state;
+    return (
+      refuseEscalation(state, principal, request) ?? refuseHostAccess(state, principal, request)
+    );
+  }
+
+  /** The last used first. */
+  tokens(): readonly TokenView[] {
+    const lastUseMs = ({ lastUses }: TokenView) => lastUses?.[0]?.atMs ?? 0;
+    return tokenViews(this.#state)
+      .map((view) => ({ ...view, lastUses: this.#uses.get(view.id)?.slice() }))
+      .sort((a, b) => lastUseMs(b) - lastUseMs(a));
+  }
+
+  /** Users from above need a site token. Their own token would also work at the parent (ST1). */
+  #check(token: Token): Result<UserToken | TokenRecord, TokenRefusal> {
+    const { clock, verifySiteToken } = this.#components;
+    const state = this.#state;
+    const ofUser = accessIndexOf(state).tokens.get(token.id);
+    if (ofUser === undefined || ofUser.owner.level === 0) {
+      const own = checkToken(state.tokens.get(token.id), state.hash(token.secret), clock.nowMs());
+      return own.ok ? ok(ofUser ?? own.value) : own;
+    }
+    if (ofUser.siteKey === undefined || !verifySiteToken?.(token, ofUser.siteKey))
+      return refused('token_unknown');
+    return hasExpired(ofUser, clock.nowMs()) ? refused('token_expired') : ok(ofUser);
+  }
+
+  #find(id: string) {
+    const ofUser: UserToken | undefined = accessIndexOf(this.#state).tokens.get(id);
+    return ofUser ?? this.#state.tokens.get(id);
+  }
+
+  #noteUse(id: string, address: string): void {
+    const before = this.#uses.get(id);
+    if (before === undefined)
+      for (const other of this.#uses.keys()) if (!this.#find(other)) this.#uses.delete(other);
+    const others = before?.filter((use) => use.address !== address) ?? [];
+    const use = { address, atMs: this.#components.clock.nowMs() };
+    this.#uses.set(id, [use, ...others].slice(0, limits.tokenAddresses));
+  }
+
+  get #state() {
+    return this.#components.driver.core.state;
+  }
+}

@@ -1,0 +1,45 @@
+import { PassThrough } from 'node:stream';
+import { expect, it } from 'vitest';
+import { VirtualClock } from '../../adapters/memory/clock.ts';
+import { ChildStreams } from './child-streams.ts';
+
+function setUp() {
+  const requested: string[] = [];
+  let next = 0;
+  const streams = new ChildStreams({
+    clock: new VirtualClock(),
+    newId: () => `stream-${next++}`,
+    request: (_child, id) => requested.push(id),
+  });
+  return { streams, requested };
+}
+
+it('accepts a stream only from the child that was asked for it', async () => {
+  const { streams, requested } = setUp();
+  const dialled = streams.dial('n1');
+  const [id = ''] = requested;
+  expect([streams.expects(id, 'n2'), streams.expects(id, 'n1')]).toEqual([false, true]);
+  const stream = new PassThrough();
+  streams.arrived(id, stream);
+  expect(await dialled).toBe(stream);
+  expect(streams.expects(id, 'n1')).toBe(false);
+});
+
+it('asks a child again that has connected meanwhile', () => {
+  const { streams, requested } = setUp();
+  for (const child of ['n1', 'n2']) void streams.dial(child);
+  streams.repeat('n2');
+  expect(requested).toEqual(['stream-0', 'stream-1', 'stream-1']);
+});
+
+it('survives a stream that fails before its user listens', async () => {
+  const { streams, requested } = setUp();
+  const dialled = streams.dial('n1');
+  const stream = new PassThrough();
+  const closed = new Promise((resolve) => stream.once('close', resolve));
+  // A child causes this by sending a malformed frame right after its upgrade request.
+  streams.arrived(requested[0] ?? '', stream);
+  stream.destroy(new Error('Invalid WebSocket frame'));
+  await closed;
+  expect((await dialled).destroyed).toBe(true);
+});

@@ -1,0 +1,82 @@
+/**
+ * Streams to children, which cannot be dialled. The parent requests a stream over the uplink, and
+ * the child dials back to `/v1/streams/<id>` with its certificate (ADR 0007).
+ */
+import type { Duplex } from 'node:stream';
+import { limits } from '../../core/base/limits/limits.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+
+/** Enough for several TLS handshakes over a slow link. */
+const DIAL_BACK_TIMEOUT_MS = 15_000;
+
+interface PendingStream {
+  readonly child: string;
+  readonly arrived: (stream: Duplex) => void;
+}
+
+export interface ChildStreamsComponents {
+  readonly clock: Clock;
+  /** Ids must not be guessable. */
+  readonly newId: () => string;
+  /** Sends the request to the child. */
+  readonly request: (child: string, id: string) => void;
+}
+
+export class ChildStreams {
+  readonly #components: ChildStreamsComponents;
+  readonly #pending = new Map<string, PendingStream>();
+
+  constructor(components: ChildStreamsComponents) {
+    this.#components = components;
+  }
+
+  /** Rejects with `unavailable` when the child does not dial back. */
+  dial(child: string): Promise<Duplex> {
+    const { clock, newId, request } = this.#components;
+    if (this.#pending.size >= limits.openStreams)
+      return Promise.reject(
+        new CodedError('limit_reached', `${limits.openStreams} streams asked for at once`),
+      );
+    return new Promise((resolve, reject) => {
+      const id = newId();
+      const cancelTimer = clock.startTimer(DIAL_BACK_TIMEOUT_MS, () => {
+        this.#pending.delete(id);
+        reject(
+          new CodedError(
+            'unavailable',
+            `${child} did not answer within ${DIAL_BACK_TIMEOUT_MS / 1000} s`,
+          ),
+        );
+      });
+      this.#pending.set(id, {
+        child,
+        arrived: (stream) => {
+          cancelTimer();
+          resolve(stream);
+        },
+      });
+      request(child, id);
+    });
+  }
+
+  /** Call it when a child has connected. It has missed the requests from while it was away. */
+  repeat(child: string): void {
+    for (const [id, pending] of this.#pending)
+      if (pending.child === child) this.#components.request(child, id);
+  }
+
+  /** Whether this child has been asked for this stream. To be checked before an upgrade. */
+  expects(id: string, child: string): boolean {
+    return this.#pending.get(id)?.child === child;
+  }
+
+  arrived(id: string, stream: Duplex): void {
+    // The stream may fail before its user listens, and an unhandled error would end the process.
+    stream.on('error', () => stream.destroy());
+    const pending = this.#pending.get(id);
+    this.#pending.delete(id);
+    if (pending) pending.arrived(stream);
+    else stream.destroy();
+  }
+}

@@ -1,0 +1,28 @@
+/** Combines several downlinks: that of the node in this process, and that of all others. */
+import type { DownMessage } from '../../core/model/messages/messages.ts';
+import type { Downlink, DownlinkListener } from '../../ports/uplink.ts';
+
+export class CombinedDownlink implements Downlink {
+  readonly #downlinks: readonly Downlink[];
+
+  constructor(downlinks: readonly Downlink[]) {
+    this.#downlinks = downlinks;
+  }
+
+  async open(listener: DownlinkListener): Promise<void> {
+    for (const downlink of this.#downlinks) await downlink.open(listener);
+  }
+
+  /** Each child is linked with one of the downlinks. The others ignore messages for it. */
+  send(child: string, message: DownMessage): void {
+    for (const downlink of this.#downlinks) downlink.send(child, message);
+  }
+
+  disconnect(child: string): void {
+    for (const downlink of this.#downlinks) downlink.disconnect(child);
+  }
+
+  async close(): Promise<void> {
+    for (const downlink of this.#downlinks) await downlink.close();
+  }
+}

@@ -1,0 +1,152 @@
+/** Finds the child that has the output of an instance or a task, and reads it from there. */
+
+import { type Duplex, Readable } from 'node:stream';
+import { sleep } from '../../async/sleep.ts';
+import type { Scope } from '../../core/access/principal.ts';
+import { scopeOfInstance, scopeOfRun } from '../../core/access/scopes.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { hasFeature } from '../../core/model/features.ts';
+import type { InstanceRecord } from '../../core/orchestrator/state/records.ts';
+import { instanceToRead } from '../../core/orchestrator/views/views.ts';
+import { outputOn, taskToRead } from '../../features/tasks/core/run-views.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { LogQuery } from '../../ports/runtime.ts';
+import { parentKey } from '../../services/reconcile/core/services.ts';
+import type { OrchestratorDriver } from './orchestrator-driver.ts';
+
+/** While a user follows an instance that has no copy, the state is checked this often. */
+const NEXT_COPY_POLL_MS = 250;
+
+export interface InstanceOutputsComponents {
+  readonly clock: Clock;
+  readonly driver: OrchestratorDriver;
+  readonly dialChild: (child: string) => Promise<Duplex>;
+  /** Reads the output of an instance over a connection that its child has dialled. */
+  readonly readLogs: (
+    connection: Duplex,
+    instance: string,
+    options: LogQuery,
+    node?: string,
+  ) => Promise<Readable>;
+  /** The same for the node in this process. Null without one. */
+  readonly readLocalLogs: ((instance: string, options: LogQuery) => Readable) | null;
+}
+
+export class InstanceOutputs {
+  readonly #components: InstanceOutputsComponents;
+  readonly #localNode: string | null;
+
+  constructor(components: InstanceOutputsComponents, localNode: string | null) {
+    this.#components = components;
+    this.#localNode = localNode;
+  }
+
+  /**
+   * `node`: the path to the node of an ended task. `isReadable`: the id may name something of the
+   * parent, which does not exist for a user of this cluster.
+   */
+  async read(
+    id: string,
+    options: LogQuery,
+    node?: string,
+    isReadable: (scope: Scope) => boolean = () => true,
+  ): Promise<Readable> {
+    const { clock, driver } = this.#components;
+    const { core } = driver;
+    // The id of an attempt has a dot. So has the id of a copy, for which no task is found.
+    if (id.includes('.')) {
+      // A cluster forgets a run when its parent has recorded the result, which contains the node.
+      const task = node === undefined ? taskToRead(core.state.tasks, id) : outputOn(node, id);
+      if (task && isReadable(scopeOfRun(task.attempt.replace(/\.\d+\.\d+$/, '')))) {
+        if (task.child === null) throw new CodedError('unavailable', `${id} has not started yet`);
+        return this.#logsOf(task.child, task.attempt, options, task.node);
+      }
+    }
+    const instance = instanceToRead(id, core.viewContext(clock.nowMs()));
+    if (!instance || !isReadable(scopeOfInstance(instance.id)))
+      return this.#removedLogs(id, options, isReadable);
+    if (instance.child === null)
+      throw new CodedError('unavailable', `${instance.id} has not been placed yet`);
+    const logs = await this.#logsOf(instance.child, instance.id, options);
+    const isOfParent = instance.id !== id;
+    return isOfParent && options.follow
+      ? Readable.from(this.#followCopies(instance, logs, options))
+      : logs;
+  }
+
+  /**
+   * A cluster moves and updates the copies of an instance of its parent, and the parent keeps its
+   * id. So the output continues with the next copy.
+   */
+  async *#followCopies(
+    first: InstanceRecord,
+    logs: Readable,
+    options: LogQuery,
+  ): AsyncGenerator<Uint8Array> {
+    yield* logs;
+    let copy = await this.#nextCopy(first, options.signal);
+    for (; copy?.child; copy = await this.#nextCopy(copy, options.signal))
+      yield* await this.#logsOf(copy.child, copy.id, { ...options, tailLines: undefined });
+  }
+
+  /** Resolves when a node has the next copy. Null: there will be none. */
+  async #nextCopy(ended: InstanceRecord, signal: AbortSignal): Promise<InstanceRecord | null> {
+    const { clock, driver } = this.#components;
+    while (!signal.aborted) {
+      const { observations, state } = driver.core.viewContext(clock.nowMs());
+      if (state.services.get(ended.service)?.deleting !== false) break;
+      // With a copy on each node, the output stays with its node.
+      const copy = state
+        .instancesOf(ended.service)
+        .find(({ leaving, lost, place }) => leaving === null && !lost && place === ended.place);
+      if (copy?.id === ended.id) break;
+      if (copy && observations.reportOf(copy)) return copy;
+      await sleep(clock, NEXT_COPY_POLL_MS, signal);
+    }
+    return null;
+  }
+
+  async #logsOf(
+    child: string,
+    instance: string,
+    options: LogQuery,
+    node?: string,
+  ): Promise<Readable> {
+    const { clock, dialChild, driver, readLogs, readLocalLogs } = this.#components;
+    if (child === this.#localNode && readLocalLogs) return readLocalLogs(instance, options);
+    const link = driver.core.viewContext(clock.nowMs()).observations.children.get(child);
+    // An earlier release would ignore these options, and return other lines.
+    const hasNewOptions = options.previous || options.timestamps || options.sinceMs !== undefined;
+    if (hasNewOptions && link?.session && !hasFeature(link.software, 'operations'))
+      throw tooOldForLogs(child);
+    return readLogs(await dialChild(child), instance, options, node);
+  }
+
+  /** The node of an instance keeps its last output for a day after it was removed. */
+  async #removedLogs(
+    id: string,
+    options: LogQuery,
+    isReadable: (scope: Scope) => boolean,
+  ): Promise<Readable> {
+    const placed = this.#components.driver.core.state.decisions
+      .list(limits.decisionRecords)
+      .filter(({ instance, service }) => instance === id || service === parentKey(id))
+      .findLast(({ instance }) => isReadable(scopeOfInstance(instance)));
+    try {
+      if (placed) return await this.#logsOf(placed.choice, placed.instance, options);
+    } catch (error) {
+      if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
+    }
+    if (!placed) throw new CodedError('not_found', `instance ${id}`);
+    const message = 'it has written nothing, or its node has deleted the output after a day';
+    throw new CodedError('not_found', `the output of ${id}`, [{ field: '', message }]);
+  }
+}
+
+export function tooOldForLogs(child: string): CodedError {
+  return new CodedError(
+    'conflict',
+    `${child} runs a release without --since, --timestamps and --previous; upgrade it, or omit them`,
+  );
+}

@@ -1,0 +1,135 @@
+/**
+ * Admits children, on the side of the parent. The order of the steps matters:
+ *
+ *   schema -> clocks -> token -> certificate request -> admission (dry) -> commit -> sign
+ *
+ * Cheap checks come first, so that a client without a token causes neither computation nor writes.
+ * The record of the child is committed before its certificate is signed, so the log knows every
+ * certificate. After a crash between commit and answer, the child sends the request again (A3).
+ */
+import type { Result } from '../../core/base/result.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import {
+  type JoinResponse,
+  joinRequestSchema,
+  type RenewResponse,
+  renewRequestSchema,
+} from '../../core/model/messages/join.ts';
+import {
+  type ChildKind,
+  type ChildPeer,
+  type ChildRecord,
+  isMember,
+  type TokenRecord,
+} from '../../core/model/messages/membership.ts';
+import type { RequestRefusal } from '../../core/model/requests.ts';
+import {
+  type AdmissionRequest,
+  admit,
+  checkToken,
+} from '../../core/orchestrator/children/admission.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { checkClocks, parseBody, readCredentials, unwrap } from './join-request.ts';
+
+/** Reads and adds records of the orchestrator. */
+export interface ChildRegistry {
+  token(request: Pick<AdmissionRequest, 'tokenId' | 'name'>): TokenRecord | undefined;
+  child(name: string): ChildRecord | undefined;
+  /** Resolves once the request is committed or refused. `admit` decides on the committed state. */
+  register(request: AdmissionRequest): Promise<Result<unknown, RequestRefusal>>;
+}
+
+export interface CertificateSigner {
+  readonly caPem: string;
+  /** Throws `invalid_request`. */
+  readRequest(csrPem: string): Promise<{ readonly publicKeyFingerprint: string }>;
+  signChild(input: {
+    readonly csrPem: string;
+    readonly name: string;
+    readonly kind: ChildKind;
+    readonly nowMs: number;
+  }): Promise<string>;
+}
+
+export interface JoinHandlerComponents {
+  readonly registry: ChildRegistry;
+  readonly signer: CertificateSigner;
+  readonly clock: Clock;
+  /** sha256, hex. */
+  readonly hashSecret: (secret: string) => string;
+}
+
+export interface JoinHandlerInit {
+  readonly orchestratorName: string;
+  /** The URL of the external broker for uplinks, if there is one. */
+  readonly broker?: string;
+}
+
+export class JoinHandler {
+  readonly #components: JoinHandlerComponents;
+  readonly #init: JoinHandlerInit;
+
+  constructor(components: JoinHandlerComponents, init: JoinHandlerInit) {
+    this.#components = components;
+    this.#init = init;
+  }
+
+  /** `body` is unchecked. Throws a CodedError with the reason of a refusal. */
+  async join(body: unknown): Promise<JoinResponse> {
+    const { registry, signer, clock, hashSecret } = this.#components;
+    const {
+      name,
+      kind,
+      csrPem,
+      nowMs: childNowMs,
+      token: tokenText,
+    } = parseBody(joinRequestSchema, body);
+    const nowMs = clock.nowMs();
+    checkClocks(name, childNowMs, nowMs);
+
+    const { secretHash, tokenId } = readCredentials(tokenText, hashSecret);
+    const token = registry.token({ name, tokenId });
+    unwrap(checkToken(token, secretHash, nowMs));
+    // Reserved for the node in the process of the orchestrator, even if there is none now.
+    if (name === this.#init.orchestratorName) throw new CodedError('name_taken', name);
+    const { publicKeyFingerprint } = await signer.readRequest(csrPem);
+    const request: AdmissionRequest = {
+      tokenId,
+      secretHash,
+      name,
+      kind,
+      publicKeyFingerprint,
+      nowMs,
+    };
+    unwrap(admit(request, token, registry.child(name)), name);
+    const registered = await registry.register(request);
+    if (!registered.ok)
+      throw new CodedError(registered.error.code, registered.error.what, registered.error.details);
+    return {
+      certificatePem: await signer.signChild({ csrPem, name, kind, nowMs }),
+      caPem: signer.caPem,
+      ...this.#init,
+      ...(registry.child(name)?.isFree ? { isFree: true } : {}),
+    };
+  }
+
+  /** Signs a new certificate for the same key. Throws `not_a_member`, `invalid_request`. */
+  async renew(peer: ChildPeer, body: unknown): Promise<RenewResponse> {
+    const { registry, signer, clock } = this.#components;
+    const { csrPem } = parseBody(renewRequestSchema, body);
+    if (!isMember(registry.child(peer.name), peer)) throw new CodedError('not_a_member', peer.name);
+    const { publicKeyFingerprint } = await signer.readRequest(csrPem);
+    if (publicKeyFingerprint !== peer.publicKeyFingerprint)
+      throw new CodedError(
+        'invalid_request',
+        'the certificate request is for another key than the member has',
+      );
+    const certificatePem = await signer.signChild({
+      csrPem,
+      name: peer.name,
+      kind: peer.kind,
+      nowMs: clock.nowMs(),
+    });
+    return { certificatePem };
+  }
+}

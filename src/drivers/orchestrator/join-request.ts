@@ -1,0 +1,46 @@
+/** Checks that are the same for joining children and joining replicas. */
+import * as z from 'zod/mini';
+import type { Result } from '../../core/base/result.ts';
+import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
+import { parseToken } from '../../core/model/token.ts';
+import { CLOCK_SKEW_MAX_MS, NO_TOKEN } from '../../core/orchestrator/children/admission.ts';
+
+/** Throws `invalid_request`. */
+export function parseBody<T extends z.core.$ZodType>(schema: T, body: unknown): z.output<T> {
+  const parsed = z.safeParse(schema, body);
+  if (parsed.success) return parsed.data;
+  const details = parsed.error.issues.map(({ path, message }) => ({
+    field: path.join('.'),
+    message,
+  }));
+  throw new CodedError('invalid_request', '', details);
+}
+
+/** Returns the value, or throws the error. */
+export function unwrap<T>(result: Result<T, ErrorCode>, name = ''): T {
+  if (!result.ok) throw new CodedError(result.error, result.error === 'name_taken' ? name : '');
+  return result.value;
+}
+
+/** Throws `clock_skew` if the clock of the joining node differs too much. */
+export function checkClocks(name: string, nodeMs: number, ownMs: number): void {
+  if (Math.abs(nodeMs - ownMs) > CLOCK_SKEW_MAX_MS)
+    throw new CodedError(
+      'clock_skew',
+      `${name} has ${timeText(nodeMs)}, the orchestrator ${timeText(ownMs)}`,
+    );
+}
+
+/** The id and the hash of the secret in a token. Without a token: see A6 of admission.ts. */
+export function readCredentials(
+  tokenText: string,
+  hashSecret: (secret: string) => string,
+): { readonly tokenId: string; readonly secretHash: string } {
+  if (tokenText === '') return { tokenId: NO_TOKEN, secretHash: '' };
+  const { id, secret } = unwrap(parseToken(tokenText));
+  return { tokenId: id, secretHash: hashSecret(secret) };
+}
+
+function timeText(timeMs: number): string {
+  return new Date(timeMs).toISOString();
+}

@@ -1,0 +1,377 @@
+/** Answers the reads and writes of the API from a running orchestrator. */
+
+import type { Duplex, Readable } from 'node:stream';
+import type { Identity, Principal } from '../../core/access/principal.ts';
+import { must } from '../../core/base/assert.ts';
+import type { Result } from '../../core/base/result.ts';
+import type { Impact } from '../../core/kinds/impact.ts';
+import type { Declaration, ResourceKind } from '../../core/kinds/kind.ts';
+import { rateLimitOf } from '../../core/kinds/namespace/rules.ts';
+import { kindNamed } from '../../core/kinds/registry.ts';
+import { isConnected } from '../../core/model/child-state.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { hasFeature } from '../../core/model/features.ts';
+import type { NodeUsageView } from '../../core/model/messages/node-use.ts';
+import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
+import type { ServiceDirectory, ServiceUsersView } from '../../core/model/spec/self-organising.ts';
+import type { ChainVerdict, DecisionRecord } from '../../core/model/views/decisions.ts';
+import type { LongList } from '../../core/model/views/long-list.ts';
+import type { ReadingSubject, ReadingsView } from '../../core/model/views/readings-view.ts';
+import type { RebalancePlan, RebalanceRequest } from '../../core/model/views/rebalance.ts';
+import type {
+  ChildView,
+  ChosenInstance,
+  EventView,
+  InstanceView,
+  ResourceView,
+  ServiceView,
+  StatusView,
+  TokenView,
+  VersionView,
+  ViewChange,
+  VolumeView,
+} from '../../core/model/views/views.ts';
+import { listedNames } from '../../core/orchestrator/views/listed-names.ts';
+import { childView, instanceView } from '../../core/orchestrator/views/views.ts';
+import type { AuditFilter, Sender } from '../../features/audit/core/schema.ts';
+import type { OperationView } from '../../features/micro-clouds/core/operation.ts';
+import { operationView } from '../../features/micro-clouds/core/orchestrator/operation-view.ts';
+import type { PoolNode } from '../../features/micro-clouds/core/pool.ts';
+import { waitingRunView } from '../../features/tasks/core/orchestrator/task-places.ts';
+import type { RunSelection, RunView } from '../../features/tasks/core/run-view.ts';
+import { runViews } from '../../features/tasks/core/run-views.ts';
+import { RunEnds } from '../../features/tasks/node/run-ends.ts';
+import type { PolicyModule } from '../../ports/policy-module.ts';
+import { locateUser, type UserPositions } from '../../ports/user-positions.ts';
+import { serviceView, versionViews } from '../../services/reconcile/core/service-views.ts';
+import { chooseDestination } from '../../services/self-organising/core/choose-destination.ts';
+import { volumeViews } from '../../services/volumes/core/volume-requests.ts';
+import {
+  deleteVolume,
+  type VolumeDeletionComponents,
+} from '../../services/volumes/node/volume-deletion.ts';
+import { Authenticator, type AuthenticatorComponents } from './authenticator.ts';
+import { InstanceOutputs, type InstanceOutputsComponents } from './instance-outputs.ts';
+import type { ChangedView } from './orchestrator-driver.ts';
+import { RequestChecker, type RequestCheckerComponents } from './request-checker.ts';
+import { type StatusViewComponents, statusView } from './status-view.ts';
+
+export interface BackendComponents
+  extends Omit<RequestCheckerComponents, 'children'>,
+    Pick<AuthenticatorComponents, 'oidcUserOf' | 'verifySiteToken'>,
+    InstanceOutputsComponents,
+    StatusViewComponents,
+    VolumeDeletionComponents {
+  readonly metrics: (withServices: boolean) => Promise<string>;
+  /** Null if the operator gave no file. */
+  readonly positions: UserPositions | null;
+  readonly policyModule?: PolicyModule | null;
+}
+
+export interface BackendInit {
+  readonly software: string;
+  readonly startedAtMs: number;
+  /** The name of the node in this process. Null without one. */
+  readonly localNode: string | null;
+}
+
+export class OrchestratorBackend {
+  readonly #components: BackendComponents;
+  readonly #init: BackendInit;
+  readonly #checker: RequestChecker;
+  readonly #authenticator: Authenticator;
+  readonly #runEnds: RunEnds;
+  readonly #outputs: InstanceOutputs;
+
+  constructor(components: BackendComponents, init: BackendInit) {
+    this.#components = components;
+    this.#init = init;
+    this.#authenticator = new Authenticator(components);
+    this.#runEnds = new RunEnds(components.driver);
+    this.#outputs = new InstanceOutputs(
+      { ...components, dialChild: (child) => this.dialChild(child) },
+      init.localNode,
+    );
+    this.#checker = new RequestChecker(
+      { ...components, children: () => this.children() },
+      init.localNode,
+    );
+  }
+
+  status(): StatusView {
+    return statusView(this.#components, this.#init, this.children(), this.services());
+  }
+
+  resources(kind: ResourceKind): readonly ResourceView[] {
+    return kind.views(this.#context());
+  }
+
+  resource(kind: ResourceKind, name: string): ResourceView | null {
+    return kind.view(name, this.#context());
+  }
+
+  seal(kind: ResourceKind, declaration: Declaration): Declaration {
+    if (!kind.seal) return declaration;
+    const cipher = this.#components.cipher();
+    if (cipher === null)
+      throw new CodedError('unavailable', 'this replica cannot seal secrets yet');
+    return kind.seal(declaration, cipher);
+  }
+
+  preview(kind: ResourceKind, declaration: Declaration): unknown {
+    return kind.preview ? kind.preview(declaration, this.#context()) : declaration.spec;
+  }
+
+  impactOf(kind: ResourceKind, declaration: Declaration) {
+    const impact = kind.impact(declaration, this.#context());
+    const instancesThatAre = (wanted: Impact['instances']): readonly string[] =>
+      impact
+        .filter(({ instances }) => instances === wanted)
+        .flatMap(({ service }) => this.#state.instancesOf(service))
+        .flatMap(({ id, leaving }) => (leaving === null ? id : []));
+    return {
+      replaced: instancesThatAre('replaced'),
+      signalled: instancesThatAre('signalled'),
+      rewritten: instancesThatAre('rewritten'),
+    };
+  }
+
+  warningFor(kind: ResourceKind, declaration: Declaration): string | null {
+    return kind.warning?.(declaration, this.#context()) ?? null;
+  }
+
+  services(): readonly ServiceView[] {
+    return [...this.#state.services.values()].map((service) =>
+      serviceView(service, this.#context()),
+    );
+  }
+
+  service(name: string): ServiceView | null {
+    const service = this.#state.services.get(name);
+    return service ? serviceView(service, this.#context()) : null;
+  }
+
+  versions(name: string): readonly VersionView[] | null {
+    const service = this.#state.services.get(name);
+    return service ? versionViews(service) : null;
+  }
+
+  usersOf(service: string): ServiceUsersView | null {
+    const { clock, driver } = this.#components;
+    return driver.core.usersOf(service, clock.nowMs());
+  }
+
+  directory(service: string): ServiceDirectory | null {
+    const { clock, driver } = this.#components;
+    return driver.core.directoryOf(service, clock.nowMs());
+  }
+
+  resolve(service: string, user: string): ChosenInstance {
+    const directory = this.directory(service);
+    if (directory === null) throw new CodedError('not_found', `service ${service}`);
+    const chosen = chooseDestination(directory, locateUser(user, this.#components.positions));
+    if (chosen === null) {
+      const reason = this.service(service)?.reason;
+      const why = reason ? ` (${reason})` : '';
+      throw new CodedError(
+        'conflict',
+        `service ${service} has no ready instance with a port${why}`,
+      );
+    }
+    const { instance, address, port } = chosen.destination;
+    return { instance, address, port, why: chosen.why };
+  }
+
+  readonly names = (list: LongList) => listedNames(this.#state, list);
+
+  instances(): readonly InstanceView[] {
+    const context = this.#context();
+    return [...this.#state.instances.values()].map((instance) => instanceView(instance, context));
+  }
+
+  instance(id: string): InstanceView | null {
+    const instance = this.#state.instances.get(id);
+    return instance ? instanceView(instance, this.#context()) : null;
+  }
+
+  children(): readonly ChildView[] {
+    const context = this.#context();
+    return [...this.#state.children.keys()].map((name) => childView(name, context));
+  }
+
+  child(name: string): ChildView | null {
+    return this.#state.children.has(name) ? childView(name, this.#context()) : null;
+  }
+
+  usageOf(node: string): NodeUsageView {
+    const { nowMs, uses } = this.#context();
+    return uses.view(node, nowMs);
+  }
+
+  readingsOf(subject: ReadingSubject): ReadingsView {
+    const { nowMs, readings } = this.#context();
+    return readings.view(subject, nowMs);
+  }
+
+  operations(): readonly OperationView[] {
+    return [...this.#state.formations.operations.values()].map(operationView);
+  }
+
+  runs(selection: RunSelection): readonly RunView[] {
+    return runViews(this.#state.tasks, selection);
+  }
+
+  run(id: string): RunView | null {
+    const run = this.#state.tasks.runs.get(id);
+    return run ? waitingRunView(this.#context(), run) : null;
+  }
+
+  runEnds(id: string, signal: AbortSignal): Promise<void> {
+    return this.#runEnds.wait(id, signal);
+  }
+
+  get objects() {
+    return this.#state.objects;
+  }
+
+  pool(): readonly PoolNode[] {
+    const { clock, driver } = this.#components;
+    return driver.core.pool.nodes(clock.nowMs());
+  }
+
+  tokens(): readonly TokenView[] {
+    return this.#authenticator.tokens();
+  }
+
+  volumes(): readonly VolumeView[] {
+    return volumeViews(this.#state);
+  }
+
+  deleteVolume(owner: string, name: string, sender?: Sender): Promise<RequestOutcome> {
+    return deleteVolume(this.#components, { owner, name, sender }, (child) => {
+      const view = this.child(child);
+      return view !== null && isConnected(view);
+    });
+  }
+
+  events(afterSequence: number): readonly EventView[] {
+    return this.#components.driver.core.eventsAfter(afterSequence);
+  }
+
+  decisions(limit: number, after?: number): readonly DecisionRecord[] {
+    return this.#state.decisions.list(limit, after);
+  }
+
+  decision(number: number): DecisionRecord | null {
+    return this.#state.decisions.record(number) ?? null;
+  }
+
+  verifyDecisions(): ChainVerdict {
+    return this.#state.decisions.verify(this.#state.firstEpoch);
+  }
+
+  readonly audit = {
+    list: (filter: AuditFilter) => this.#state.audit.list(filter),
+    verify: () => this.#state.audit.verify(this.#state.firstEpoch),
+  };
+
+  async planRebalance(request: RebalanceRequest): Promise<Result<RebalancePlan, RequestRefusal>> {
+    const { clock, driver, policyModule = null } = this.#components;
+    const { makeRebalancePlan } = await import('../../services/scheduling/node/rebalance.ts');
+    return makeRebalancePlan({ clock, core: driver.core, policyModule }, request);
+  }
+
+  subscribe(listener: (change: ViewChange) => void): () => void {
+    return this.#components.driver.watch({
+      changed: (changes) => {
+        for (const change of changes) {
+          const shown = this.#changeOf(change);
+          if (shown) listener(shown);
+        }
+      },
+      happened: (view) => listener({ kind: 'event', name: String(view.sequence), view }),
+    });
+  }
+
+  async submit(
+    request: ClientRequest,
+    idempotencyKey?: string,
+    sender?: Sender,
+  ): Promise<Result<RequestOutcome, RequestRefusal>> {
+    const answer = this.answerEarly(request) ?? (await this.#checker.refuseContents(request));
+    const { driver } = this.#components;
+    if (answer) return answer;
+    const measured = await this.#checker.withFolderBytes(request);
+    return driver.submit(this.#withoutMove(measured), idempotencyKey, sender);
+  }
+
+  /**
+   * If the instance already runs on the target node of a cluster, names only the cluster, so that
+   * it stays. The log does not contain the nodes of a cluster, so this cannot be decided later.
+   */
+  #withoutMove(request: ClientRequest): ClientRequest {
+    if (request.type !== 'migrateInstance' || request.node === undefined) return request;
+    const { child = null, node = '' } = this.instance(request.instance) ?? {};
+    const isThere = node !== child && node === `${request.cluster ?? child}/${request.node}`;
+    return isThere ? { ...request, cluster: child ?? undefined, node: undefined } : request;
+  }
+
+  instanceLogs(...query: Parameters<InstanceOutputs['read']>): Promise<Readable> {
+    return this.#outputs.read(...query);
+  }
+
+  async dialChild(child: string): Promise<Duplex> {
+    const view = this.child(child);
+    if (!view) throw new CodedError('not_found', `cluster ${child}`);
+    if (!isConnected(view)) throw new CodedError('unavailable', `${child} is not connected`);
+    return this.#components.dialChild(child);
+  }
+
+  authenticate(tokenText: string, address?: string): Result<Principal, RequestRefusal> {
+    return this.#authenticator.authenticate(tokenText, address);
+  }
+
+  principalOf(identity: Identity): Principal {
+    return this.#authenticator.principalOf(identity);
+  }
+
+  refuseEscalation(principal: Principal, request: ClientRequest): RequestRefusal | null {
+    return this.#authenticator.refuseEscalation(principal, request);
+  }
+
+  rateLimitOf = (namespace: string) => rateLimitOf(this.#state, namespace);
+
+  knowsUsers(child: string): boolean {
+    return hasFeature(this.#context().observations.children.get(child)?.software ?? '', 'access');
+  }
+
+  metrics(withServices: boolean): Promise<string> {
+    return this.#components.metrics(withServices);
+  }
+
+  get #state() {
+    return this.#components.driver.core.state;
+  }
+
+  #context() {
+    return this.#components.driver.core.viewContext(this.#components.clock.nowMs());
+  }
+
+  /** Null for a run: many can end at the same moment, so clients wait for single ones. */
+  #changeOf({ kind, name }: ChangedView): ViewChange | null {
+    if (kind === 'run') return null;
+    if (kind === 'resource') {
+      const [written = '', resource = ''] = name.split('/');
+      const known = must(kindNamed(written), `a kind ${written}`);
+      const view = this.resource(known, resource);
+      return { kind, resource: known.singular, name: resource, view };
+    }
+    if (kind === 'service') return { kind, name, view: this.service(name) };
+    if (kind === 'instance') return { kind, name, view: this.instance(name) };
+    return { kind, name, view: this.child(name) };
+  }
+
+  answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
+    return this.#checker.answerEarly(request);
+  }
+}

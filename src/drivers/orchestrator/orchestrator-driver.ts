@@ -1,0 +1,394 @@
+/**
+ * Runs the core of an orchestrator. It gives the core one input at a time, and carries out the
+ * returned effects through the ports. Each step is synchronous, so simulations run the same code.
+ */
+
+import { InputQueue } from '../../async/input-queue.ts';
+import { PendingReplies } from '../../async/pending-replies.ts';
+import { isSystemEvent } from '../../core/access/scopes.ts';
+import { unreachable } from '../../core/base/assert.ts';
+import type { Result } from '../../core/base/result.ts';
+import type { Leadership } from '../../core/model/messages/leadership.ts';
+import type { DownMessage } from '../../core/model/messages/messages.ts';
+import type { PeerReport } from '../../core/model/messages/peer-report.ts';
+import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
+import type { PortFailure } from '../../core/model/spec/publish.ts';
+import type { EventView } from '../../core/model/views/views.ts';
+import type { OrchestratorEffect, OrchestratorInput } from '../../core/orchestrator/contract.ts';
+import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { NewEvent } from '../../core/orchestrator/state/changes.ts';
+import type { Verdict } from '../../core/swim/contract.ts';
+import type { WebhookCaller } from '../../features/alerts/node/webhook-caller.ts';
+import type { Sender } from '../../features/audit/core/schema.ts';
+import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { PolicyModule } from '../../ports/policy-module.ts';
+import type { Downlink } from '../../ports/uplink.ts';
+import { closeAll } from '../close-all.ts';
+import { ParentLink, type ParentLinkComponents } from '../parent-link.ts';
+import { StepPacer } from './step-pacer.ts';
+
+export interface OrchestratorDriverComponents {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly downlink: Downlink;
+  /** Null for a root, and for a replica that does not hold the identity: see `setParent`. */
+  readonly parent: ParentLinkComponents | null;
+  readonly logger: Logger;
+  /** The parent asks this orchestrator to dial a stream with this id. */
+  readonly onStreamRequest: (id: string) => void;
+  /** Called after the core has processed the change. */
+  readonly onLeadershipChanged?: (leadership: Leadership) => void;
+  /** On demand (ADR 0013): the other replicas. */
+  readonly group?: {
+    wantLeadership(): void;
+    /**
+     * Sends the report of this replica's children to the leader. With `whileQuiesced`, to the
+     * replica that led last if there is no leader.
+     */
+    reportToLeader(options: { readonly whileQuiesced: boolean }): void;
+  };
+  /** Missing in simulations without alerts. */
+  readonly webhooks?: Pick<WebhookCaller, 'call' | 'close'>;
+  /** Needed if the core `hasPolicyModule`. */
+  readonly policyModule?: PolicyModule | null | undefined;
+  /** In a formed cluster: the core vouches for a member whose gossip does not arrive (ADR 0026). */
+  readonly onVouched?: (member: string, isAlive: boolean) => void;
+  /** Stores the output files of a task, and then calls `outputsFetched`. */
+  readonly onOutputs?: (child: string, report: TaskReport) => void;
+  readonly onChildConnected?: (child: string) => void;
+  /** Log entries or a snapshot have been applied to the state. */
+  readonly onStateChanged?: () => void;
+  /** The log has failed for good. The process should end. */
+  readonly onFailure: (error: Error) => void;
+}
+
+/** The core checks its timeouts this often. */
+const TICK_MS = 500;
+/** Changes within this time go to the leader in one report. */
+const REPORT_DELAY_MS = 30;
+
+const SHUTTING_DOWN = {
+  ok: false,
+  error: { code: 'unavailable', what: 'shutting down', details: [] },
+} as const;
+
+export interface ChangedView {
+  readonly kind: 'service' | 'instance' | 'child' | 'resource' | 'run';
+  readonly name: string;
+}
+
+export interface OrchestratorWatcher {
+  changed(changes: readonly ChangedView[]): void;
+  happened(event: EventView): void;
+}
+
+export class OrchestratorDriver {
+  readonly core: Orchestrator;
+  readonly #components: OrchestratorDriverComponents;
+  #parentLink: ParentLink | null;
+  readonly #inputs = new InputQueue<OrchestratorInput>((input) =>
+    this.#drain(this.core.step(this.#components.clock.nowMs(), input)),
+  );
+  readonly #pacer: StepPacer;
+  readonly #answers = new PendingReplies<Result<RequestOutcome, RequestRefusal>>();
+  readonly #watchers = new Set<OrchestratorWatcher>();
+  #nextTicket = 1;
+  #cancelTick: (() => void) | null = null;
+  #cancelReport: (() => void) | null = null;
+  #isClosed = false;
+  #isStarted = false;
+  /** Whether the links with children are open. */
+  #isServing = false;
+  /** Whether the link with the parent is open. */
+  #isSpeakingToParent = false;
+  #isUpdatingLinks = false;
+  #linksUpdated: Promise<void> = Promise.resolve();
+  parentConnected = false;
+  parentProblem = '';
+  parentSinceMs = 0;
+
+  constructor(components: OrchestratorDriverComponents, core: Orchestrator) {
+    this.#components = components;
+    this.core = core;
+    const { clock, log, onFailure, onStateChanged: onEntriesApplied } = components;
+    const take = (input: OrchestratorInput) => this.#take(input);
+    this.#pacer = new StepPacer({ clock, log, take, onEntriesApplied, onFailure });
+    this.#parentLink =
+      components.parent && new ParentLink(components.parent, this.#parentListener());
+  }
+
+  /** Resolves when the log has been read and, if this replica leads, children can connect. */
+  async start(): Promise<void> {
+    const take = (input: OrchestratorInput) => this.#pacer.takeAfterEntries(input);
+    await this.#components.log.open({
+      restored: (snapshot, index) => {
+        take({ type: 'snapshotRestored', snapshot: decode(snapshot), index });
+        this.#components.onStateChanged?.();
+      },
+      committed: (entries) => this.#pacer.committed(entries),
+      ready: (leadership) => {
+        take({ type: 'leadershipChanged', leadership });
+        this.#components.onLeadershipChanged?.(leadership);
+      },
+      dropped: (proposal, reason) => take({ type: 'proposalDropped', proposal, reason }),
+      failed: (error) => this.#components.onFailure(error),
+    });
+    this.#isStarted = true;
+    await this.#updateLinks();
+    this.#tick();
+  }
+
+  /** Links are open exactly while the core says so (I5). Changes run one after another. */
+  #updateLinks(): Promise<void> {
+    if (!this.#isUpdatingLinks) this.#linksUpdated = this.#openAndCloseLinks();
+    return this.#linksUpdated;
+  }
+
+  async #openAndCloseLinks(): Promise<void> {
+    const { downlink } = this.#components;
+    this.#isUpdatingLinks = true;
+    while (!this.#isClosed) {
+      const { isServing, hasParentSession } = this.core;
+      if (isServing && !this.#isServing) {
+        this.#isServing = true;
+        await downlink.open({
+          received: (child, message) => {
+            this.#take({ type: 'childMessageReceived', child, message });
+            if (message.type === 'hello') this.#components.onChildConnected?.(child);
+          },
+          closed: (child) => this.#take({ type: 'childLinkClosed', child }),
+        });
+      } else if (hasParentSession && !this.#isSpeakingToParent) {
+        this.#isSpeakingToParent = true;
+        this.#parentLink?.open();
+      } else if (!hasParentSession && this.#isSpeakingToParent) {
+        this.#isSpeakingToParent = false;
+        this.#setParentState(false, 'another replica has it');
+        await this.#parentLink?.close();
+      } else if (!isServing && this.#isServing) {
+        this.#isServing = false;
+        await downlink.close();
+      } else break;
+    }
+    this.#isUpdatingLinks = false; // no await since the last check, so no change is missed
+  }
+
+  /** Resolves when the request is committed or refused. */
+  submit(
+    request: ClientRequest,
+    idempotencyKey?: string,
+    sender?: Sender,
+  ): Promise<Result<RequestOutcome, RequestRefusal>> {
+    if (this.#isClosed) return Promise.resolve(SHUTTING_DOWN);
+    const ticket = this.#nextTicket++;
+    const answer = this.#answers.wait(ticket);
+    this.#take({ type: 'requestReceived', ticket, request, idempotencyKey, sender });
+    return answer;
+  }
+
+  /** On demand: another replica has reported its children. */
+  peerReported(peer: string, report: PeerReport): void {
+    this.#take({ type: 'peerReported', peer, report });
+  }
+
+  /** On demand: `peers` are the names of the replicas that this one is connected with. */
+  peersConnected(peers: readonly string[]): void {
+    this.#take({ type: 'peersConnected', peers });
+  }
+
+  /** `voters`: the names of the replicas that vote now. */
+  votersChanged(voters: readonly string[]): void {
+    this.#take({ type: 'votersChanged', voters });
+  }
+
+  /** The output files of a task are stored, or it has failed. */
+  outputsFetched(child: string, report: TaskReport): void {
+    this.#take({ type: 'outputsFetched', child, report });
+  }
+
+  /** All published ports that this replica could not open. */
+  portsClosed(ports: readonly PortFailure[]): void {
+    this.#take({ type: 'portsClosed', ports });
+  }
+
+  /** The node of this replica has heard it. */
+  gossipHeard(verdict: Verdict): void {
+    this.#take({ type: 'gossipHeard', verdict });
+  }
+
+  recordEvent(event: NewEvent): void {
+    this.#take({ type: 'operatorActed', event });
+  }
+
+  restartExpected(child: string): void {
+    this.#take({ type: 'restartExpected', child });
+  }
+
+  watch(watcher: OrchestratorWatcher): () => void {
+    this.#watchers.add(watcher);
+    return () => this.#watchers.delete(watcher);
+  }
+
+  /** Call it when this replica has got the identity for the parent. */
+  setParent(parent: ParentLinkComponents): void {
+    if (this.#parentLink !== null || this.#isClosed) return;
+    this.#parentLink = new ParentLink(parent, this.#parentListener());
+    if (this.#isSpeakingToParent) this.#parentLink.open();
+  }
+
+  /** Asks a child to dial a stream back. */
+  requestStream(child: string, id: string): void {
+    this.#components.downlink.send(child, { type: 'stream', id });
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancelTick?.();
+    this.#cancelReport?.();
+    this.#pacer.close();
+    const { downlink, log, webhooks } = this.#components;
+    await closeAll([
+      () => webhooks?.close(),
+      () => this.#parentLink?.close(),
+      () => downlink.close(),
+      // An update of the links may have opened it again.
+      () => (this.#isUpdatingLinks ? this.#linksUpdated.then(() => downlink.close()) : undefined),
+      () => log.close(),
+      () => this.#answers.resolveAll(SHUTTING_DOWN),
+    ]);
+  }
+
+  #parentListener() {
+    return {
+      opened: (session: string) => {
+        this.#setParentState(true, '');
+        this.#take({ type: 'uplinkOpened', session });
+      },
+      desiredReceived: (message: Extract<DownMessage, { type: 'desired' }>) =>
+        this.#take({ type: 'uplinkMessageReceived', message }),
+      streamRequested: (id: string) => this.#components.onStreamRequest(id),
+      closed: (reason: string) => {
+        this.#setParentState(false, reason);
+        this.#take({ type: 'uplinkClosed' });
+      },
+    };
+  }
+
+  #setParentState(connected: boolean, problem: string): void {
+    if (connected !== this.parentConnected)
+      this.#components.logger.info({ connected, problem }, 'link to parent');
+    this.parentConnected = connected;
+    this.parentProblem = problem;
+    this.parentSinceMs = this.#components.clock.nowMs();
+  }
+
+  #take(input: OrchestratorInput): void {
+    if (this.#isClosed || !this.#inputs.take(input)) return;
+    const { isServing, hasParentSession } = this.core;
+    if (
+      this.#isStarted &&
+      (isServing !== this.#isServing || hasParentSession !== this.#isSpeakingToParent)
+    )
+      void this.#updateLinks();
+  }
+
+  #drain(effects: readonly OrchestratorEffect[]): void {
+    const { log, downlink, logger } = this.#components;
+    const changes = new Map<string, ChangedView>();
+    for (const effect of effects) {
+      switch (effect.type) {
+        case 'propose':
+          log.propose(effect.proposal, encode(effect.data));
+          break;
+        case 'answer':
+          this.#answers.resolve(effect.ticket, effect.answer);
+          break;
+        case 'sendToChild':
+          downlink.send(effect.child, effect.message);
+          break;
+        case 'disconnectChild':
+          downlink.disconnect(effect.child);
+          break;
+        case 'sendToParent':
+          this.#parentLink?.send(effect.message);
+          break;
+        case 'restartUplink':
+          logger.warn({ reason: effect.reason }, 'link to parent starts over');
+          this.#parentLink?.reopen(effect.reason);
+          break;
+        case 'continueWork':
+        case 'continueSnapshot':
+        case 'compact':
+          this.#pacer.carryOut(effect);
+          break;
+        case 'wantLeadership':
+          this.#components.group?.wantLeadership();
+          break;
+        case 'reportToLeader':
+          this.#reportSoon();
+          break;
+        case 'callWebhook':
+          void this.#components.webhooks?.call(effect).then((answer) => this.#take(answer));
+          break;
+        case 'askPolicyModule':
+          void this.#components.policyModule
+            ?.ask(effect.question)
+            .then((answer) => this.#take({ type: 'policyModuleAnswered', answer }));
+          break;
+        case 'fetchOutputs':
+          this.#components.onOutputs?.(effect.child, effect.report);
+          break;
+        case 'vouch':
+          this.#components.onVouched?.(effect.member, effect.isAlive);
+          break;
+        case 'changed':
+          changes.set(`${effect.kind}/${effect.name}`, effect);
+          break;
+        case 'happened':
+          // The events of users can quote the output of their programs.
+          if (isSystemEvent(effect.event))
+            logger[effect.event.level === 'warning' ? 'warn' : 'info'](
+              { subject: effect.event.subject },
+              effect.event.message,
+            );
+          for (const watcher of this.#watchers) watcher.happened(effect.event);
+          break;
+        default:
+          unreachable(effect);
+      }
+    }
+    if (changes.size > 0)
+      for (const watcher of this.#watchers) watcher.changed([...changes.values()]);
+  }
+
+  #reportSoon(): void {
+    const { group, clock } = this.#components;
+    if (!group || this.core.leads || this.#cancelReport !== null) return;
+    this.#cancelReport = clock.startTimer(REPORT_DELAY_MS, () => {
+      this.#cancelReport = null;
+      group.reportToLeader({ whileQuiesced: this.core.preferredLeader !== null });
+    });
+  }
+
+  #tick(lateMs = 0): void {
+    if (this.#isClosed) return;
+    const { clock } = this.#components;
+    const dueMs = clock.elapsedMs() + TICK_MS;
+    this.#take({ type: 'timePassed', lateMs });
+    this.#cancelTick = clock.startTimer(TICK_MS, () => this.#tick(clock.elapsedMs() - dueMs));
+  }
+}
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+function encode(text: string): Uint8Array {
+  return encoder.encode(text);
+}
+
+function decode(bytes: Uint8Array): string {
+  return decoder.decode(bytes);
+}

@@ -1,0 +1,131 @@
+/**
+ * Lets an orchestrator do long work in many short steps (ADR 0045). Between them the process reads
+ * heartbeats and requests. During a snapshot, committed entries wait, because the core would
+ * complete the snapshot in one long step before it applies an entry (SN1).
+ *
+ * Invariants:
+ *  SN2. The core receives the inputs of the log in their order. Only entries wait: a change of the
+ *       leader is never delayed. So reads stay linearizable: only the leader serves them, and it
+ *       has answered no request whose entry still waits.
+ */
+import { limits } from '../../core/base/limits/limits.ts';
+import type { OrchestratorEffect, OrchestratorInput } from '../../core/orchestrator/contract.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log, LogEntry } from '../../ports/log.ts';
+
+export interface StepPacerComponents {
+  readonly clock: Pick<Clock, 'startTimer'>;
+  readonly log: Pick<Log, 'compact'>;
+  /** Gives an input to the core. */
+  readonly take: (input: OrchestratorInput) => void;
+  readonly onEntriesApplied?: (() => void) | undefined;
+  readonly onFailure: (error: Error) => void;
+}
+
+/** Between two parts of a snapshot. In simulation, faults happen in this time. */
+const PAUSE_MS = 1;
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+export class StepPacer {
+  readonly #components: StepPacerComponents;
+  readonly #waiting: LogEntry[] = [];
+  /** Not null while the core has an unfinished snapshot. */
+  #cancelPart: (() => void) | null = null;
+  #cancelEncoding: (() => void) | null = null;
+  #cancelWork: (() => void) | null = null;
+
+  constructor(components: StepPacerComponents) {
+    this.#components = components;
+  }
+
+  committed(entries: readonly LogEntry[]): void {
+    for (const entry of entries) this.#waiting.push(entry);
+    this.#apply(limits.logEntriesPerSnapshot);
+  }
+
+  /** SN2: for all other inputs of the log. */
+  takeAfterEntries(input: OrchestratorInput): void {
+    this.#apply(0);
+    if (input.type === 'snapshotRestored') this.#giveUpSnapshot();
+    this.#components.take(input);
+  }
+
+  /** Ignores effects of other types. */
+  carryOut(effect: OrchestratorEffect): void {
+    if (effect.type === 'continueWork') this.#continueWork();
+    else if (effect.type === 'continueSnapshot') this.#continueSnapshot();
+    else if (effect.type === 'compact') this.#compact(effect.parts, effect.index);
+  }
+
+  close(): void {
+    this.#cancelWork?.();
+    this.#giveUpSnapshot();
+  }
+
+  #continueWork(): void {
+    this.#cancelWork ??= this.#components.clock.startTimer(0, () => {
+      this.#cancelWork = null;
+      this.#components.take({ type: 'workContinued' });
+    });
+  }
+
+  #continueSnapshot(): void {
+    this.#cancelPart?.();
+    this.#cancelPart = this.#components.clock.startTimer(PAUSE_MS, () => {
+      this.#cancelPart = null;
+      this.#components.take({ type: 'snapshotContinued' });
+      this.#apply(limits.logEntriesPerSnapshot);
+    });
+  }
+
+  /** Encodes one part at a time. A newer snapshot replaces this one if it is not complete. */
+  #compact(parts: readonly string[], index: number): void {
+    const { clock, log, onFailure } = this.#components;
+    this.#giveUpSnapshot();
+    const encoded: Uint8Array[] = [];
+    const encodeNext = (): void => {
+      encoded.push(encoder.encode(parts[encoded.length]));
+      if (encoded.length < parts.length)
+        this.#cancelEncoding = clock.startTimer(PAUSE_MS, encodeNext);
+      else log.compact(concatenate(encoded), index).catch(onFailure);
+    };
+    encodeNext();
+  }
+
+  /** Nothing is lost: the log still has all entries since the previous snapshot. */
+  #giveUpSnapshot(): void {
+    this.#cancelPart?.();
+    this.#cancelEncoding?.();
+    this.#cancelPart = this.#cancelEncoding = null;
+  }
+
+  /** `mayWait`: this many entries may wait for an unfinished snapshot. */
+  #apply(mayWait: number): void {
+    let hasApplied = false;
+    while (this.#cancelPart === null || this.#waiting.length > mayWait) {
+      const entry = this.#waiting.shift();
+      if (!entry) break;
+      const { index, data, proposal } = entry;
+      this.#components.take({
+        type: 'entryCommitted',
+        index,
+        data: decoder.decode(data),
+        proposal,
+      });
+      hasApplied = true;
+    }
+    if (hasApplied) this.#components.onEntriesApplied?.();
+  }
+}
+
+function concatenate(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    whole.set(part, at);
+    at += part.length;
+  }
+  return whole;
+}

@@ -1,0 +1,31 @@
+/**
+ * Chooses the replica that is the parent of the node in a replica's process. Under standing
+ * leadership that is the leader. On demand it is the replica itself if it is a voter, otherwise a
+ * connected voter: a learner does not vote, so no leader would get its reports.
+ */
+import type { LeadershipMode } from '../../core/model/views/replicas.ts';
+import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';
+
+export interface GroupStatus {
+  readonly self: ReplicaId;
+  readonly leads: boolean;
+  /** Null if the leader is unknown or is this replica. */
+  readonly leader: { readonly id: ReplicaId } | null;
+  readonly group: {
+    readonly membership: Membership;
+    readonly log: { readonly connected: ReadonlySet<ReplicaId> };
+  };
+}
+
+/** Null if no suitable replica is known. */
+export function parentOfLocalNode(
+  leadership: LeadershipMode,
+  { self, leads, leader, group }: GroupStatus,
+): Replica | null {
+  const { membership, log } = group;
+  const own = membership.find(({ id }) => id === self) ?? null;
+  if (leads) return own;
+  if (leadership === 'standing') return membership.find(({ id }) => id === leader?.id) ?? null;
+  if (own?.role === 'voter') return own;
+  return membership.find(({ id, role }) => role === 'voter' && log.connected.has(id)) ?? null;
+}

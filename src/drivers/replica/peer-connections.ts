@@ -1,0 +1,80 @@
+/**
+ * The connections of a replica to its peers. Messages of the Raft protocol go to the core. The
+ * others stay here: reports of children (peer-reporter.ts), and announcements of the members, from
+ * which a replica that was away learns newer ones (peer-directory.ts).
+ */
+import type { RaftInput } from '../../core/raft/contract.ts';
+import type { ReplicaId } from '../../core/raft/membership.ts';
+import type { PeerMessage, RaftMessage } from '../../core/raft/messages.ts';
+import type { RaftStatus } from '../../core/raft/raft.ts';
+import { PeerDirectory } from './peer-directory.ts';
+import type { PeerReporter } from './peer-reporter.ts';
+import type { RaftLogComponents } from './raft-log-components.ts';
+
+type ConnectionChange = Extract<RaftInput, { readonly peer: ReplicaId }>;
+
+export interface PeerConnectionsComponents extends Pick<RaftLogComponents, 'link' | 'frames'> {
+  readonly reporter: PeerReporter;
+  readonly status: () => RaftStatus;
+  readonly onChanged: (change: ConnectionChange) => void;
+  readonly onRaftMessage: (from: ReplicaId, message: RaftMessage) => void;
+}
+
+export class PeerConnections {
+  readonly #components: PeerConnectionsComponents;
+  readonly #directory = new PeerDirectory();
+  readonly #connected = new Set<ReplicaId>();
+
+  constructor(components: PeerConnectionsComponents) {
+    this.#components = components;
+  }
+
+  /** The replicas with a connection to this one. */
+  get connected(): ReadonlySet<ReplicaId> {
+    return this.#connected;
+  }
+
+  open(): void {
+    this.#components.link.open({
+      connected: (peer) => {
+        this.#connected.add(peer);
+        this.#announceMembers(peer);
+        this.#components.onChanged({ type: 'peerConnected', peer });
+      },
+      received: (peer, frame) => this.#received(peer, frame),
+      disconnected: (peer) => {
+        this.#connected.delete(peer);
+        this.#components.onChanged({ type: 'peerDisconnected', peer });
+      },
+    });
+    this.update();
+  }
+
+  /** Connects to the present peers, and announces the members to them. */
+  update(): void {
+    const { link, status } = this.#components;
+    link.setPeers(this.#directory.peers(status()));
+    for (const peer of this.#connected) this.#announceMembers(peer);
+  }
+
+  send(to: ReplicaId, message: PeerMessage): void {
+    const { link, frames } = this.#components;
+    link.send(to, frames.encode(message));
+  }
+
+  #received(from: ReplicaId, frame: Uint8Array): void {
+    const { link, frames, reporter, status, onRaftMessage } = this.#components;
+    const message = frames.decode(frame);
+    if (message === null) link.refuse(from);
+    else if (message.type === 'reportRequest') reporter.sendReport(from);
+    else if (message.type === 'report')
+      reporter.receive({ voter: from, attachment: message.attachment });
+    else if (message.type !== 'membership') onRaftMessage(from, message);
+    else if (this.#directory.receive(from, message, status())) this.update();
+  }
+
+  #announceMembers(peer: ReplicaId): void {
+    const { peers: members, peersVersion: version, term } = this.#components.status();
+    if (members.length > 0) this.send(peer, { type: 'membership', term, version, members });
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * On demand: exchanges reports of children between replicas (ADR 0013). A report travels with each
+ * vote. A replica that could not vote, or whose children have changed since, sends its report to
+ * the new leader. An elected replica holds reports back until it leads, because they may name
+ * children from entries that it has not delivered yet.
+ */
+import type { GrantedVote } from '../../core/raft/contract.ts';
+import type { ReplicaId } from '../../core/raft/membership.ts';
+import type { PeerMessage } from '../../core/raft/messages.ts';
+import type { ReplicaLeadership } from './replica-leadership.ts';
+
+export interface PeerReporterComponents {
+  readonly leadership: ReplicaLeadership;
+  readonly send: (to: ReplicaId, message: PeerMessage) => void;
+  /** The report of this replica's children. Null if there is never one. */
+  readonly attachment: () => Uint8Array | null;
+  readonly onReport: (replica: string, attachment: Uint8Array) => void;
+  /** The name of a member. Null for others. */
+  readonly nameOf: (id: ReplicaId) => string | null;
+}
+
+export class PeerReporter {
+  readonly #components: PeerReporterComponents;
+  /** Reports that arrived since this replica was elected. */
+  #heldReports: GrantedVote[] = [];
+  /**
+   * This replica's children have changed since its last report, and there was no leader to send a
+   * new one to.
+   */
+  #hasUnsentChange = false;
+
+  constructor(components: PeerReporterComponents) {
+    this.#components = components;
+  }
+
+  /** Asks the connected replicas for their reports. */
+  requestReports(connected: Iterable<ReplicaId>): void {
+    const { leadership, send } = this.#components;
+    for (const peer of connected) send(peer, { type: 'reportRequest', term: leadership.term });
+  }
+
+  /**
+   * Sends a report to the leader. With `whileQuiesced`, to the replica that quiesced the group if
+   * there is no leader.
+   */
+  reportToLeader({ whileQuiesced }: { readonly whileQuiesced: boolean }): void {
+    const { otherLeader, otherQuiescedLeader } = this.#components.leadership;
+    const to = otherLeader ?? (whileQuiesced ? otherQuiescedLeader : null);
+    this.#hasUnsentChange = to === null;
+    if (to !== null) this.sendReport(to);
+  }
+
+  sendReport(peer: ReplicaId): void {
+    const { leadership, send, attachment: report } = this.#components;
+    const attachment = report();
+    if (attachment !== null) send(peer, { type: 'report', term: leadership.term, attachment });
+  }
+
+  /** A vote with the present report leaves. */
+  reportSentWithVote(): void {
+    this.#hasUnsentChange = false;
+  }
+
+  /** `votedFor` is the vote of this replica in this term. */
+  leadershipChanged(
+    leader: ReplicaId | null,
+    votedFor: ReplicaId | null,
+    votes: readonly GrantedVote[],
+  ): void {
+    this.#heldReports = [...votes];
+    if (leader !== null && (votedFor !== leader || this.#hasUnsentChange))
+      this.reportToLeader({ whileQuiesced: false });
+  }
+
+  receive(vote: GrantedVote): void {
+    if (this.#components.leadership.isElected) this.#heldReports.push(vote);
+    else this.#pass(vote);
+  }
+
+  /** This replica leads from now on. */
+  startedLeading(): void {
+    for (const vote of this.#heldReports.splice(0)) this.#pass(vote);
+  }
+
+  #pass({ voter, attachment }: GrantedVote): void {
+    const name = this.#components.nameOf(voter);
+    if (attachment !== null && name !== null) this.#components.onReport(name, attachment);
+  }
+}

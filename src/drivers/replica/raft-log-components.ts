@@ -1,0 +1,32 @@
+/** The parts that the driver of a replica uses. */
+import type { Random } from '../../core/base/prng.ts';
+import type { Membership } from '../../core/raft/membership.ts';
+import type { PeerMessage } from '../../core/raft/messages.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { PeerLink } from '../../ports/peer-link.ts';
+import type { RaftStorage } from '../../ports/raft-storage.ts';
+
+export interface RaftLogComponents {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly storage: RaftStorage;
+  readonly link: PeerLink;
+  /**
+   * Converts messages to bytes and back. `decode` returns null for bytes that no replica would
+   * send.
+   */
+  readonly frames: {
+    encode(message: PeerMessage): Uint8Array;
+    decode(frame: Uint8Array): PeerMessage | null;
+  };
+  /**
+   * On demand: the report of this replica's children, for votes and on request. Null if there is
+   * none.
+   */
+  readonly attachment: () => Uint8Array | null;
+  /** On demand: another replica has reported its children. */
+  readonly onPeerReport?: (name: string, attachment: Uint8Array) => void;
+  readonly onMembershipChanged: (membership: Membership) => void;
+  /** A connection to another replica began or ended. */
+  readonly onConnectionsChanged?: () => void;
+}

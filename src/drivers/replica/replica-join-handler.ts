@@ -1,0 +1,169 @@
+/**
+ * Answers requests of other replicas of the same orchestrator. Only the leader can admit a replica,
+ * because it commits a record:
+ *
+ *   schema -> clocks -> token -> certificate request -> admission (dry) -> sign -> commit
+ *
+ * Any voter renews certificates and passes on the secrets, also without a leader. The sender must
+ * show a certificate of a member that this replica knows.
+ */
+import type { Result } from '../../core/base/result.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import {
+  type IssuedCertificates,
+  type ReplicaJoinResponse,
+  replicaJoinRequestSchema,
+  replicaMoveRequestSchema,
+  replicaRenewRequestSchema,
+} from '../../core/model/messages/join.ts';
+import type { ChildRecord, TokenRecord } from '../../core/model/messages/membership.ts';
+import type { ClientRequest, RequestRefusal } from '../../core/model/requests.ts';
+import type { ReplicaPeer, ReplicaRecord } from '../../core/model/views/replicas.ts';
+import {
+  type AdmissionRequest,
+  admitReplica,
+  checkToken,
+} from '../../core/orchestrator/children/admission.ts';
+import type { Membership } from '../../core/raft/membership.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { checkClocks, parseBody, readCredentials, unwrap } from '../orchestrator/join-request.ts';
+
+export interface ReplicaJoinHandlerComponents<Sealed> {
+  readonly clock: Clock;
+  /** sha256, hex. */
+  readonly hashSecret: (secret: string) => string;
+  readonly records: {
+    token(request: Pick<AdmissionRequest, 'tokenId' | 'name'>): TokenRecord | undefined;
+    child(name: string): ChildRecord | undefined;
+    replicas(): Iterable<ReplicaRecord>;
+    submit(request: ClientRequest): Promise<Result<unknown, RequestRefusal>>;
+  };
+  readonly group: () => Membership;
+  /** Each throws `unavailable` on a replica that does not hold the authority. */
+  readonly signer: {
+    readRequest(csrPem: string): Promise<{ readonly publicKeyFingerprint: string }>;
+    issue(request: {
+      readonly csrPem: string;
+      readonly id: string;
+      readonly name: string;
+      readonly serverNames: readonly string[];
+      readonly nowMs: number;
+    }): Promise<IssuedCertificates>;
+    sealSecretsFor(publicKeyPem: string): Promise<Sealed>;
+  };
+}
+
+export interface ReplicaJoinHandlerInit {
+  readonly caPem: string;
+  readonly orchestratorName: string;
+  readonly leadership: 'standing' | 'on-demand';
+  readonly broker?: string;
+  readonly log?: string;
+}
+
+export class ReplicaJoinHandler<Sealed> {
+  readonly #components: ReplicaJoinHandlerComponents<Sealed>;
+  readonly #init: ReplicaJoinHandlerInit;
+
+  constructor(components: ReplicaJoinHandlerComponents<Sealed>, init: ReplicaJoinHandlerInit) {
+    this.#components = components;
+    this.#init = init;
+  }
+
+  /** `body` is unchecked. Throws a CodedError with the reason of a refusal. */
+  async join(body: unknown): Promise<ReplicaJoinResponse> {
+    const { records, signer, clock, hashSecret } = this.#components;
+    const request = parseBody(replicaJoinRequestSchema, body);
+    const { id, name, url, role, works, csrPem, serverNames } = request;
+    const nowMs = clock.nowMs();
+    checkClocks(name, request.nowMs, nowMs);
+    const { secretHash, tokenId } = readCredentials(request.token, hashSecret);
+    const token = records.token({ name, tokenId });
+    unwrap(checkToken(token, secretHash, nowMs));
+    const { publicKeyFingerprint } = await signer.readRequest(csrPem);
+    const replicaRequest = {
+      id,
+      name,
+      url,
+      role,
+      works,
+      publicKeyFingerprint,
+      tokenId,
+      secretHash,
+    };
+    const replica = [...records.replicas()].find((one) => one.id === id || one.name === name);
+    unwrap(
+      admitReplica({ ...replicaRequest, nowMs }, { token, replica, child: records.child(name) }),
+      name,
+    );
+    // Signing comes first: it fails for names that a certificate cannot contain, and then no record
+    // must remain.
+    const issued = await signer.issue({ csrPem, id, name, serverNames, nowMs });
+    const registered = await records.submit({ type: 'registerReplica', ...replicaRequest });
+    if (!registered.ok)
+      throw new CodedError(registered.error.code, registered.error.what, registered.error.details);
+    const others = this.#components.group().filter((one) => one.id !== id);
+    return { ...issued, ...this.#init, group: [...others, { id, name, url, role: 'learner' }] };
+  }
+
+  /** Throws `not_a_member`, `unavailable`, `invalid_request`. */
+  async renew(peer: ReplicaPeer, body: unknown): Promise<IssuedCertificates> {
+    const { signer, clock } = this.#components;
+    const { csrPem, serverNames } = parseBody(replicaRenewRequestSchema, body);
+    this.#member(peer);
+    const { publicKeyFingerprint } = await signer.readRequest(csrPem);
+    if (publicKeyFingerprint !== peer.publicKeyFingerprint)
+      throw new CodedError(
+        'invalid_request',
+        'the certificate request is for another key than the replica has',
+      );
+    return signer.issue({
+      csrPem,
+      id: peer.id,
+      name: peer.name,
+      serverNames,
+      nowMs: clock.nowMs(),
+    });
+  }
+
+  /**
+   * Seals the secrets to the key of the sender. Throws `not_a_member`, `forbidden`, `unavailable`.
+   */
+  async secrets(peer: ReplicaPeer): Promise<Sealed> {
+    // This fails if this voter does not hold the secrets. A former voter deletes its copy only
+    // after a refusal of a voter that does (ReplicaMaintenance).
+    const sealed = await this.#components.signer.sealSecretsFor(peer.publicKeyPem);
+    const { role } = this.#member(peer);
+    if (role !== 'voter')
+      throw new CodedError(
+        'forbidden',
+        `${peer.name} is a ${role}; only voters hold the authority`,
+      );
+    return sealed;
+  }
+
+  /**
+   * Stores what the replica announces of itself. Throws `not_a_member`, or the refusal of
+   * the log.
+   */
+  async move(peer: ReplicaPeer, body: unknown): Promise<void> {
+    const announcement = parseBody(replicaMoveRequestSchema, body);
+    this.#member(peer);
+    const request = { type: 'moveReplica', id: peer.id, ...announcement } as const;
+    const moved = await this.#components.records.submit(request);
+    if (!moved.ok) throw new CodedError(moved.error.code, moved.error.what, moved.error.details);
+  }
+
+  /** Throws `not_a_member`. */
+  checkMember(peer: ReplicaPeer): void {
+    this.#member(peer);
+  }
+
+  #member(peer: ReplicaPeer) {
+    const member = this.#components.group().find(({ id }) => id === peer.id);
+    const record = [...this.#components.records.replicas()].find(({ id }) => id === peer.id);
+    if (!member || record?.publicKeyFingerprint !== peer.publicKeyFingerprint)
+      throw new CodedError('not_a_member', peer.name);
+    return member;
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * Changes the key to which the secrets in a message are sealed. Each orchestrator on the way does
+ * that (docs/adr/0023-secrets.md).
+ */
+import type { DesiredMessage } from '../../core/model/messages/messages.ts';
+import type { SecretValues } from '../../core/model/spec/secrets.ts';
+import type { ServiceSpec } from '../../core/model/spec/service.ts';
+
+type Convert = (text: string) => string;
+
+/** The values of all secrets in the texts, in order. */
+export function openTexts(texts: readonly string[], open: Convert): SecretValues[] {
+  return texts.flatMap((text) => JSON.parse(open(text)) as SecretValues[]);
+}
+
+export function hasSecrets({ contents, set, tasks }: DesiredMessage): boolean {
+  return (
+    contents?.set.some(({ sealed }) => sealed !== undefined) === true ||
+    set.some(({ spec }) => spec.sealed !== undefined) ||
+    tasks?.works.some(({ program }) => program.sealed !== undefined) === true
+  );
+}
+
+/**
+ * Seals once for each assignment, and once for all instances of a service. If `open` throws, the
+ * instances get no texts, and their nodes report that.
+ */
+export function resealMessage(
+  message: DesiredMessage,
+  open: Convert,
+  seal: Convert,
+  onFailure: (error: unknown) => void,
+): DesiredMessage {
+  const known = new Map<string, string[]>();
+  const reseal = (texts: readonly string[]): string[] => {
+    const key = texts.join();
+    let resealed = known.get(key);
+    if (resealed === undefined) {
+      try {
+        resealed = [seal(JSON.stringify(openTexts(texts, open)))];
+      } catch (error) {
+        onFailure(error);
+        resealed = [];
+      }
+      known.set(key, resealed);
+    }
+    return resealed;
+  };
+  const resealSpec = <Spec extends ServiceSpec>(spec: Spec): Spec =>
+    spec.sealed === undefined
+      ? spec
+      : { ...spec, sealed: { ...spec.sealed, texts: reseal(spec.sealed.texts) } };
+  const set = message.set.map((one) => ({ ...one, spec: resealSpec(one.spec) }));
+  const works = message.tasks?.works.map((one) => ({ ...one, program: resealSpec(one.program) }));
+  const contents = message.contents && {
+    ...message.contents,
+    set: message.contents.set.map((one) => ({
+      ...one,
+      sealed: one.sealed && reseal(one.sealed),
+    })),
+  };
+  const tasks = message.tasks && { ...message.tasks, works: works ?? [] };
+  return { ...message, set, tasks, contents };
+}

@@ -1,0 +1,97 @@
+/**
+ * The links of an orchestrator with its children, which seal the secrets of each child to its key.
+ * So an external broker cannot read them. A child announces its public key in its hello, and the
+ * fingerprint in its record proves that the key belongs to it.
+ */
+import type { DownMessage, UpMessage } from '../../core/model/messages/messages.ts';
+import type { GossipKeySource, SecretCipher } from '../../core/model/spec/secrets.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { Downlink, DownlinkListener } from '../../ports/uplink.ts';
+import { hasSecrets, resealMessage } from './sealed-texts.ts';
+
+type Seal = (text: string) => string;
+
+export interface SealingDownlinkComponents {
+  readonly downlink: Downlink;
+  readonly logger: Logger;
+  /** Null while this replica does not hold the key of the voters. */
+  readonly cipher: () => (SecretCipher & GossipKeySource) | null;
+  /** Throws if `publicKey` is not the key with which the child has joined. */
+  readonly createSeal: (child: string, publicKey: string) => Seal;
+}
+
+export class SealingDownlink implements Downlink {
+  readonly #components: SealingDownlinkComponents;
+  /** What the connected children have announced. */
+  readonly #publicKeys = new Map<string, string>();
+  /** Created with the first secret for a child. The computation for a new key takes long. */
+  readonly #seals = new Map<string, Seal>();
+
+  constructor(components: SealingDownlinkComponents) {
+    this.#components = components;
+  }
+
+  open(listener: DownlinkListener): Promise<void> {
+    return this.#components.downlink.open({
+      received: (child, message) => {
+        this.#noteKey(child, message);
+        listener.received(child, message);
+      },
+      closed: (child) => {
+        this.#forget(child);
+        listener.closed(child);
+      },
+    });
+  }
+
+  send(child: string, message: DownMessage): void {
+    const { cipher, downlink, logger } = this.#components;
+    if (message.type !== 'desired' || !(hasSecrets(message) || message.gossip)) {
+      downlink.send(child, message);
+      return;
+    }
+    const own = cipher();
+    // A new voter gets the key soon. The child connects again, and then gets this message.
+    if (own === null) {
+      downlink.disconnect(child);
+      return;
+    }
+    const seal = (text: string) => this.#sealFor(child)(text);
+    const resealed = resealMessage(
+      message,
+      (text) => own.open(text),
+      seal,
+      (error) => logger.warn({ child, problem: String(error) }, 'secrets cannot be sent'),
+    );
+    const { gossip } = message;
+    const sealedKey = gossip && seal(own.gossipKey(gossip.keyNumber));
+    downlink.send(child, gossip ? { ...resealed, gossip: { ...gossip, sealedKey } } : resealed);
+  }
+
+  disconnect(child: string): void {
+    this.#components.downlink.disconnect(child);
+  }
+
+  close(): Promise<void> {
+    return this.#components.downlink.close();
+  }
+
+  #noteKey(child: string, message: UpMessage): void {
+    if (message.type !== 'hello' || message.publicKey === this.#publicKeys.get(child)) return;
+    this.#forget(child);
+    if (message.publicKey !== undefined) this.#publicKeys.set(child, message.publicKey);
+  }
+
+  #forget(child: string): void {
+    this.#publicKeys.delete(child);
+    this.#seals.delete(child);
+  }
+
+  #sealFor(child: string): Seal {
+    const known = this.#seals.get(child);
+    if (known) return known;
+    const seal = this.#components.createSeal(child, this.#publicKeys.get(child) ?? '');
+    this.#seals.set(child, seal);
+    return seal;
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * The alerts in the replicated state: for which nodes they fire, and what their webhooks have not
+ * accepted yet. So a new leader neither forgets a change nor reports it a second time.
+ */
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { describeNodes } from './condition.ts';
+import type { StoredAlertSpec } from './schema.ts';
+
+/** A node or a cluster that an alert watches. */
+export interface WatchedNode {
+  readonly name: string;
+  /** In percent. Null: the alert is about silence, or the amount is not known. */
+  readonly value: number | null;
+}
+
+type AlertPhase = 'firing' | 'resolved';
+
+export interface AlertChange extends WatchedNode {
+  /** Counts the changes of the alert. */
+  readonly number: number;
+  readonly phase: AlertPhase;
+  readonly atMs: number;
+}
+
+export interface AlertRecord {
+  firing: readonly (WatchedNode & { readonly sinceMs: number })[];
+  /** Changes that the webhook has not accepted yet, oldest first. */
+  undelivered: readonly AlertChange[];
+  lastNumber: number;
+}
+
+/** A decision of the leader about an alert. */
+export type AlertStep =
+  | {
+      readonly do: 'change';
+      readonly alert: string;
+      readonly phase: AlertPhase;
+      readonly nodes: readonly WatchedNode[];
+    }
+  /** The webhook has accepted all changes up to this number. */
+  | { readonly do: 'deliver'; readonly alert: string; readonly upTo: number };
+
+/** Skips what does not hold any more. */
+export function applyAlertStep(
+  state: OrchestratorState,
+  step: AlertStep,
+  atMs: number,
+  changes: Changes,
+): void {
+  const alert = state.alerts.get(step.alert);
+  if (!alert) return;
+  changes.changedResources.add(`Alert/${step.alert}`);
+  if (step.do === 'deliver')
+    alert.undelivered = alert.undelivered.filter(({ number }) => number > step.upTo);
+  else changePhase(state, alert, step, atMs, changes);
+}
+
+function changePhase(
+  state: OrchestratorState,
+  alert: AlertRecord,
+  { alert: name, nodes, phase }: Extract<AlertStep, { do: 'change' }>,
+  atMs: number,
+  changes: Changes,
+): void {
+  const isFiring = phase === 'firing';
+  const before = new Set(alert.firing.map((node) => node.name));
+  const changed = nodes
+    .filter((node) => before.has(node.name) !== isFiring)
+    .slice(0, isFiring ? limits.firingNodes - before.size : before.size);
+  if (changed.length === 0) return;
+  const names = new Set(changed.map((node) => node.name));
+  alert.firing = isFiring
+    ? [...alert.firing, ...changed.map((node) => ({ ...node, sinceMs: atMs }))]
+    : alert.firing.filter((node) => !names.has(node.name));
+  const spec = state.resource('Alert', name)?.spec as StoredAlertSpec | undefined;
+  if (spec?.webhook) {
+    const added = changed.map((node) => ({ ...node, number: ++alert.lastNumber, phase, atMs }));
+    alert.undelivered = [...alert.undelivered, ...added].slice(-limits.waitingChanges);
+  }
+  changes.event(
+    `alert/${name}`,
+    `${isFiring ? 'fires' : 'is resolved'} for ${describeNodes(changed)}`,
+    isFiring ? 'warning' : 'info',
+  );
+}

@@ -1,0 +1,37 @@
+/** Alerts as users write and read them. */
+import { formatDuration } from '../../../core/base/duration.ts';
+import type { AlertView, StoredAlertSpec } from './schema.ts';
+
+const NODES_NAMED = 5;
+
+export function writtenAlert({
+  above,
+  for: windowMs,
+  metric,
+  select,
+  webhook,
+}: StoredAlertSpec): AlertView['spec'] {
+  return {
+    ...(select !== '' && { select }),
+    metric,
+    ...(above !== undefined && { above: `${above}%` }),
+    for: formatDuration(windowMs),
+    ...(webhook && { webhook: webhook.shown }),
+  };
+}
+
+/** `cpu above 90% for 5m` or `silent for 1m`. */
+export function describeCondition({ above, for: window, metric }: AlertView['spec']): string {
+  return `${metric}${above === undefined ? '' : ` above ${above}`} for ${window}`;
+}
+
+/** `n1 (97%), n2 (93%)`. `value`: null without an amount. */
+export function describeNodes(
+  nodes: readonly { readonly name: string; readonly value: number | null }[],
+): string {
+  const named = nodes
+    .slice(0, NODES_NAMED)
+    .map(({ name, value }) => (value === null ? name : `${name} (${Math.round(value)}%)`));
+  const others = nodes.length - named.length;
+  return `${named.join(', ')}${others > 0 ? ` and ${others} more` : ''}`;
+}

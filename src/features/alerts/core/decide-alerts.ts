@@ -1,0 +1,156 @@
+/**
+ * Compares the conditions of alerts with what is known of the nodes. It changes nothing.
+ *
+ * An alert fires once for a node, until it is resolved. What is not known changes nothing. So an
+ * alert keeps firing while a new leader has too few readings.
+ */
+
+import { READING_MS } from '../../../core/model/messages/node-use.ts';
+import { matches, parseSelector, type Selector } from '../../../core/model/selector.ts';
+import { summaryOf } from '../../../core/orchestrator/children/node-labels.ts';
+import type { Observations } from '../../../core/orchestrator/children/observations.ts';
+import type { ChildState, ResourceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { NodeUses } from '../../../core/orchestrator/views/node-uses.ts';
+import { labelsOfNode } from '../../micro-clouds/core/pool.ts';
+import type { AlertStep, WatchedNode } from './alerts.ts';
+import type { StoredAlertSpec } from './schema.ts';
+
+/** An alert that fires is resolved below this part of its limit, so that it does not flap. */
+const RECOVERY = 0.95;
+/** A node that has not connected with this leader yet is silent after this time at the earliest. */
+const CONNECT_MS = 60_000;
+
+export interface AlertContext {
+  readonly state: OrchestratorState;
+  readonly observations: Observations;
+  readonly uses: NodeUses;
+  readonly nowMs: number;
+}
+
+/** `value`: in percent; null: without an amount. */
+interface Verdict {
+  readonly isFiring: boolean;
+  readonly value: number | null;
+}
+
+const QUIET: Verdict = { isFiring: false, value: null };
+
+export function decideAlerts(context: AlertContext): AlertStep[] {
+  const { state } = context;
+  return state.resourcesOf('Alert').flatMap((resource): AlertStep[] => {
+    const judge = new AlertJudge(resource, context);
+    const firing: WatchedNode[] = [];
+    const resolved: WatchedNode[] = judge.removedNodes();
+    for (const child of state.children.values()) {
+      const { isFiring, value } = judge.verdictOn(child);
+      const { name } = child.record;
+      if (isFiring !== judge.isFiring(name)) (isFiring ? firing : resolved).push({ name, value });
+    }
+    const { name: alert } = resource;
+    return [
+      ...(firing.length > 0
+        ? [{ do: 'change', alert, phase: 'firing', nodes: firing } as const]
+        : []),
+      ...(resolved.length > 0
+        ? [{ do: 'change', alert, phase: 'resolved', nodes: resolved } as const]
+        : []),
+    ];
+  });
+}
+
+/** On demand: by alert, the amounts because of which it should fire for a node of this replica. */
+export function alertsByUse(
+  context: AlertContext,
+): (node: string) => Readonly<Record<string, number | null>> {
+  const { children } = context.state;
+  const judges = context.state
+    .resourcesOf('Alert')
+    .filter(({ spec }) => (spec as StoredAlertSpec).metric !== 'silent')
+    .map((resource) => [resource.name, new AlertJudge(resource, context)] as const);
+  return (node) => {
+    const child = children.get(node);
+    const verdicts = judges.map(
+      ([alert, judge]) => [alert, child && judge.verdictOn(child)] as const,
+    );
+    return Object.fromEntries(
+      verdicts.flatMap(([alert, verdict]) => (verdict?.isFiring ? [[alert, verdict.value]] : [])),
+    );
+  };
+}
+
+class AlertJudge {
+  readonly #alert: string;
+  readonly #spec: StoredAlertSpec;
+  readonly #selector: Selector;
+  readonly #context: AlertContext;
+  readonly #firing: ReadonlySet<string>;
+
+  constructor({ name, spec }: ResourceRecord, context: AlertContext) {
+    this.#alert = name;
+    this.#spec = spec as StoredAlertSpec; // parsed when it was applied
+    const selector = parseSelector(this.#spec.select);
+    this.#selector = selector.ok ? selector.value : [];
+    this.#context = context;
+    this.#firing = new Set(context.state.alerts.get(name)?.firing.map((node) => node.name));
+  }
+
+  isFiring(node: string): boolean {
+    return this.#firing.has(node);
+  }
+
+  removedNodes(): WatchedNode[] {
+    const { children } = this.#context.state;
+    return [...this.#firing].flatMap((name) => (children.has(name) ? [] : { name, value: null }));
+  }
+
+  verdictOn(child: ChildState): Verdict {
+    const { observations, state } = this.#context;
+    const { isFree, name } = child.record;
+    const known = this.#spec.metric === 'silent' ? this.#silenceOf(name) : this.#useOf(name);
+    const verdict = known ?? { isFiring: this.isFiring(name), value: null };
+    // The labels of most nodes need not be compared, which would take much longer.
+    if (!verdict.isFiring) return verdict;
+    if (!this.#isSelected(child)) return QUIET;
+    // The node works in a formed cluster, whose alerts watch it.
+    const isAway = isFree && !observations.hasSession(name);
+    return isAway && state.formations.holderOf(name) ? QUIET : verdict;
+  }
+
+  /** A cluster is selected if any of its nodes is. */
+  #isSelected(child: ChildState): boolean {
+    const { kind, name } = child.record;
+    const link = this.#context.observations.children.get(name);
+    const summary = this.#selector.length > 0 && link ? summaryOf(child, link) : null;
+    // The labels of a node that was lost together with the last leader are not known. An alert too
+    // many is better than one too few.
+    if (summary === null) return true;
+    return kind === 'node'
+      ? matches(this.#selector, labelsOfNode(summary))
+      : summary.groups.some(({ labels }) => matches(this.#selector, labels));
+  }
+
+  #silenceOf(child: string): Verdict | null {
+    const { nowMs, observations } = this.#context;
+    if (observations.hasSession(child)) return QUIET;
+    const link = observations.children.get(child);
+    if (!link) return null;
+    const patienceMs = link.hasConnected ? this.#spec.for : Math.max(this.#spec.for, CONNECT_MS);
+    return nowMs - link.lastHeardMs > patienceMs ? { isFiring: true, value: null } : null;
+  }
+
+  #useOf(node: string): Verdict | null {
+    const { above = 100, for: windowMs, metric } = this.#spec;
+    const { nowMs, observations, uses } = this.#context;
+    if (metric === 'silent') return null;
+    if (typeof observations.children.get(node)?.via === 'string') {
+      const alerts = uses.alertsAtPeer(node);
+      const isFiring = alerts !== null && Object.hasOwn(alerts, this.#alert);
+      return alerts && { isFiring, value: alerts[this.#alert] ?? null };
+    }
+    const minutes = Math.max(1, Math.ceil(windowMs / READING_MS));
+    const value = uses.of(node)?.recentMean(metric, minutes, nowMs) ?? null;
+    if (value === null) return null;
+    return { isFiring: value > above * (this.isFiring(node) ? RECOVERY : 1), value };
+  }
+}

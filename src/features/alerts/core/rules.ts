@@ -1,0 +1,48 @@
+/** What applying and deleting an Alert does to the state. The leader then checks its condition. */
+import { isEqual } from '../../../core/base/equal.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { ok, refused } from '../../../core/base/result.ts';
+import type { ResourceRules } from '../../../core/kinds/kind.ts';
+import type { StoredAlertSpec } from './schema.ts';
+
+const KIND = 'Alert';
+
+export const alertRules: ResourceRules<StoredAlertSpec> = {
+  apply(state, { labels, name, spec }, atMs, changes) {
+    const present = state.resource(KIND, name);
+    const isSame = present && hasSameContents(present.spec as StoredAlertSpec, spec);
+    if (isSame && isEqual(present.labels, labels)) return ok({ effect: 'unchanged', name });
+    if (!present && state.resourcesOf(KIND).length >= limits.alerts)
+      return refused({
+        code: 'limit_reached',
+        what: `${limits.alerts} alerts in one orchestrator`,
+        details: [],
+      });
+    const createdAtMs = present?.createdAtMs ?? atMs;
+    state.putResource({ kind: KIND, name, labels, spec, createdAtMs, updatedAtMs: atMs });
+    const alert = state.alerts.get(name) ?? { firing: [], undelivered: [], lastNumber: 0 };
+    if (!spec.webhook) alert.undelivered = [];
+    state.alerts.set(name, alert);
+    changes.changedResources.add(`${KIND}/${name}`);
+    changes.event(`alert/${name}`, present ? 'changed' : 'created');
+    return ok({ effect: present ? 'changed' : 'created', name });
+  },
+
+  delete(state, name, _atMs, changes) {
+    if (!state.resource(KIND, name))
+      return refused({ code: 'not_found', what: `alert ${name}`, details: [] });
+    state.removeResource(KIND, name);
+    state.alerts.delete(name);
+    changes.changedResources.add(`${KIND}/${name}`);
+    changes.event(`alert/${name}`, 'is gone');
+    return ok({ effect: 'deleted', name });
+  },
+};
+
+/** The same address has another text each time that it is sealed. */
+function hasSameContents(before: StoredAlertSpec, after: StoredAlertSpec): boolean {
+  return (
+    before.webhook?.digest === after.webhook?.digest &&
+    isEqual({ ...before, webhook: undefined }, { ...after, webhook: undefined })
+  );
+}

@@ -1,0 +1,90 @@
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterEach, expect, test } from 'vitest';
+import { freePort } from '../../../../test/rig/free-port.ts';
+import { VirtualClock } from '../../../adapters/memory/clock.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { webhook } from './http-webhook.ts';
+import { WebhookCaller } from './webhook-caller.ts';
+
+const cipher = {
+  seal: (text: string) => text,
+  open: (text: string) => text,
+  digest: (text: string) => text,
+};
+const clock = new VirtualClock();
+const caller = new WebhookCaller({
+  clock,
+  openWebhook: async () => webhook,
+  cipher: () => cipher,
+});
+
+let server: Server | undefined;
+afterEach(() => {
+  server?.closeAllConnections();
+  server?.close();
+});
+
+/** A receiver that does this with each message. */
+async function listen(
+  answer: (response: ServerResponse, request: IncomingMessage) => void,
+): Promise<string> {
+  server = createServer((request, response) => answer(response, request)).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+async function problemWith(to: string): Promise<string | null> {
+  const answer = await caller.call({ type: 'callWebhook', alert: 'busy', upTo: 3, to, body: '{}' });
+  expect(answer).toMatchObject({ type: 'webhookAnswered', alert: 'busy', upTo: 3 });
+  return (answer as { readonly problem: string | null }).problem;
+}
+
+test('a webhook gets JSON, with the login of its address', async () => {
+  const seen: unknown[] = [];
+  const host = await listen((response, request) => {
+    const { headers, method, url } = request;
+    request.once('data', (body) => {
+      seen.push([method, url, headers['content-type'], headers.authorization, String(body)]);
+      response.writeHead(204).end();
+    });
+  });
+  expect(await problemWith(`http://ada:word@${host}/hook?x=1`)).toBeNull();
+  const login = `Basic ${Buffer.from('ada:word').toString('base64')}`;
+  expect(seen).toEqual([['POST', '/hook?x=1', 'application/json', login, '{}']]);
+});
+
+test.each([
+  [404, {}, 'it answered with status 404'],
+  [307, { location: 'http://127.0.0.1:1/' }, 'it answered with status 307'],
+])('a webhook that answers %i has not accepted the message', async (status, headers, problem) => {
+  const host = await listen((response) => void response.writeHead(status, headers).end());
+  expect(await problemWith(`http://${host}/secret`)).toBe(problem);
+});
+
+test('a webhook that never answers is given up', async () => {
+  const host = await listen(() => clock.advance(limits.webhookTimeoutMs));
+  expect(await problemWith(`http://${host}/`)).toBe('no answer in time');
+});
+
+test('a problem does not name the address, which may contain a secret', async () => {
+  const port = await freePort();
+  const problems = [
+    await problemWith(`http://ada:word@127.0.0.1:${port}/secret`),
+    await problemWith(`https://127.0.0.1:99999/secret`),
+    await problemWith(`https://${await listen(() => undefined)}/secret`),
+  ];
+  expect(problems).toEqual([
+    'connection refused',
+    'the address is not valid',
+    expect.stringContaining('it cannot be reached'),
+  ]);
+  expect(problems.join()).not.toMatch(/secret|word/);
+});
+
+test('a replica without the key of the voters says so', async () => {
+  const other = new WebhookCaller({ clock, openWebhook: async () => webhook, cipher: () => null });
+  const call = { type: 'callWebhook', alert: 'busy', upTo: 1, to: 'x', body: '' } as const;
+  expect(await other.call(call)).toMatchObject({ problem: expect.stringContaining('yet') });
+});

@@ -1,0 +1,58 @@
+/**
+ * Carries out the calls of webhooks for an orchestrator, each with a timeout. Only here the address
+ * is readable.
+ */
+
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
+import type { OrchestratorEffect, OrchestratorInput } from '../../../core/orchestrator/contract.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Webhook } from './webhook.ts';
+
+export interface WebhookCallerComponents {
+  readonly clock: Clock;
+  /** Called for the first message, because few orchestrators have a webhook. */
+  readonly openWebhook: () => Promise<Webhook>;
+  /** Null while this replica does not hold the key of the voters. */
+  readonly cipher: () => SecretCipher | null;
+}
+
+export class WebhookCaller {
+  readonly #components: WebhookCallerComponents;
+  readonly #running = new Set<AbortController>();
+
+  constructor(components: WebhookCallerComponents) {
+    this.#components = components;
+  }
+
+  async call({
+    alert,
+    body,
+    to,
+    upTo,
+  }: Extract<OrchestratorEffect, { type: 'callWebhook' }>): Promise<OrchestratorInput> {
+    return { type: 'webhookAnswered', alert, upTo, problem: await this.#post(to, body) };
+  }
+
+  /** Ends all calls. */
+  close(): void {
+    for (const abort of this.#running) abort.abort();
+  }
+
+  async #post(sealed: string, body: string): Promise<string | null> {
+    const { cipher, clock, openWebhook } = this.#components;
+    const abort = new AbortController();
+    const cancelTimer = clock.startTimer(limits.webhookTimeoutMs, () => abort.abort());
+    this.#running.add(abort);
+    try {
+      const address = cipher()?.open(sealed);
+      if (address === undefined) return 'this replica cannot open its address yet';
+      return await (await openWebhook()).post(address, body, abort.signal);
+    } catch (error) {
+      return error instanceof Error ? error.message : String(error); // of `open`
+    } finally {
+      cancelTimer();
+      this.#running.delete(abort);
+    }
+  }
+}

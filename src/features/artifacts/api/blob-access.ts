@@ -1,0 +1,127 @@
+/**
+ * Which blobs a user may read and name. All namespaces share one store, in which a hash names a
+ * blob. Without these rules, a user could test whether another team has a certain file, and a hash
+ * would be enough to read it.
+ *
+ *  AC12. A user reads or names a blob only if an object or an artifact that the user may read has
+ *        it, or if the user has sent all of its bytes.
+ */
+
+import type { UserBackend } from '../../../api/access/user-backend.ts';
+import type { BlobService } from '../../../api/context.ts';
+import { isAllowed, type Principal } from '../../../core/access/principal.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { namespaceKind } from '../../../core/kinds/namespace/kind.ts';
+import type { NamespaceSpec } from '../../../core/kinds/namespace/schema.ts';
+import { ALL_OBJECTS } from '../../../core/model/object.ts';
+import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
+import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { artifactKind } from '../core/kind/kind.ts';
+import { UnnamedUploads } from './unnamed-uploads.ts';
+
+type Reader = Pick<UserBackend, 'objects' | 'principal' | 'resources'>;
+
+export class BlobAccess {
+  readonly #blobs: Pick<BlobService, 'filesOf' | 'receive'>;
+  readonly #clock: Clock;
+  /** By user: the hashes that the user has sent or was shown, oldest first. */
+  readonly #known = new Map<string, Set<string>>();
+  #knownCount = 0;
+  readonly #unnamed = new UnnamedUploads();
+
+  constructor(blobs: Pick<BlobService, 'filesOf' | 'receive'>, clock: Clock) {
+    this.#blobs = blobs;
+    this.#clock = clock;
+  }
+
+  /** The user has sent the blob, or may read an object that has it. */
+  allow(principal: Principal, sha256: string): void {
+    if (this.#isKnown(principal, sha256)) return;
+    if (this.#knownCount >= limits.knownBlobs) this.#forgetOne();
+    this.#known.set(principal.name, (this.#known.get(principal.name) ?? new Set()).add(sha256));
+    this.#knownCount += 1;
+  }
+
+  /** As `BlobService.receive`. Only a user who knows the blob may skip its upload. */
+  async receive(
+    reader: Reader,
+    blob: BlobReference,
+    from: number,
+    piece: Uint8Array,
+  ): Promise<number> {
+    const { principal } = reader;
+    this.#unnamed.add(principal.name, blob, this.#clock.elapsedMs(), () => diskQuotaOf(reader));
+    const maySkip = this.#isKnown(principal, blob.sha256);
+    const sender = { name: `user ${principal.name}`, maySkip };
+    const received = await this.#blobs.receive(blob, from, piece, sender);
+    if (received === blob.bytes) this.allow(principal, blob.sha256);
+    return received;
+  }
+
+  /** The orchestrator has accepted this request. */
+  async noteNamed(principal: Principal, request: ClientRequest): Promise<void> {
+    if (request.type === 'setObjects') this.#unnamed.remove(principal.name, request.objects);
+    if (request.type !== 'applyResource' || request.kind !== artifactKind.kind) return;
+    const blob = request.spec as BlobReference; // parsed with the schema of its kind
+    const files = blob.folder ? await this.#blobs.filesOf(blob).catch(() => []) : [];
+    this.#unnamed.remove(principal.name, [blob, ...files]);
+  }
+
+  /** Null: the user may name all blobs in this request. */
+  async refuseNamed(reader: Reader, request: ClientRequest): Promise<RequestRefusal | null> {
+    if (request.type === 'setObjects') return this.refuse(reader, request.objects.map(blobOf));
+    if (request.type !== 'applyResource' || request.kind !== artifactKind.kind) return null;
+    const blob = request.spec as BlobReference; // parsed with the schema of its kind
+    const refusal = await this.refuse(reader, [blob]);
+    if (refusal || !blob.folder || seesAll(reader.principal)) return refusal;
+    return this.refuse(reader, (await this.#blobs.filesOf(blob)).map(blobOf));
+  }
+
+  /** The refusal is the same whether the store has the blob or not (AC12). */
+  async refuse(reader: Reader, blobs: readonly BlobReference[]): Promise<RequestRefusal | null> {
+    const unknown = blobs.filter(({ sha256 }) => !this.#isKnown(reader.principal, sha256));
+    if (unknown.length === 0) return null;
+    const readable = await this.#readableHashes(reader);
+    const missing = unknown.find(({ sha256 }) => !readable.has(sha256));
+    return missing ? { code: 'artifact_missing', what: missing.sha256, details: [] } : null;
+  }
+
+  async #readableHashes(reader: Reader): Promise<ReadonlySet<string>> {
+    const hashes = new Set(reader.objects.matching(ALL_OBJECTS).map(({ sha256 }) => sha256));
+    for (const { spec } of reader.resources(artifactKind)) {
+      const blob = spec as BlobReference; // the spec of an artifact
+      // This replica may not have the list of files yet.
+      const files = blob.folder ? await this.#blobs.filesOf(blob).catch(() => []) : [];
+      for (const { sha256 } of [blob, ...files]) hashes.add(sha256);
+    }
+    return hashes;
+  }
+
+  #isKnown(principal: Principal, sha256: string): boolean {
+    return seesAll(principal) || this.#known.get(principal.name)?.has(sha256) === true;
+  }
+
+  /** Takes it from the user who has the most, so that one user cannot displace the others. */
+  #forgetOne(): void {
+    const [name, hashes] = [...this.#known].reduce((a, b) => (b[1].size > a[1].size ? b : a));
+    const [oldest = ''] = hashes;
+    hashes.delete(oldest);
+    if (hashes.size === 0) this.#known.delete(name);
+    this.#knownCount -= 1;
+  }
+}
+
+function seesAll(principal: Principal): boolean {
+  return isAllowed(principal, 'objects.read');
+}
+
+/** The sum over the namespaces to which the user may write. Infinite if one has no disk quota. */
+function diskQuotaOf(reader: Reader): number {
+  if (isAllowed(reader.principal, 'objects.write')) return Number.POSITIVE_INFINITY;
+  let bytes = 0;
+  for (const { name, spec } of reader.resources(namespaceKind))
+    if (isAllowed(reader.principal, 'objects.write', { namespace: name, level: 0 }))
+      bytes += (spec as NamespaceSpec).quota?.disk ?? Number.POSITIVE_INFINITY;
+  return bytes;
+}

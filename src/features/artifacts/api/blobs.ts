@@ -1,0 +1,180 @@
+/**
+ * The contents of artifacts, by their hash. Users send and read them at the leader. Children and
+ * other replicas authenticate with their certificates, and any replica answers them.
+ */
+
+import { Readable } from 'node:stream';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { type Api, type BlobService, callSignal, type RouteContext } from '../../../api/context.ts';
+import { invalid, refusalError } from '../../../api/errors.ts';
+import { authenticatedPeer } from '../../../api/membership.ts';
+import {
+  blobParamsSchema,
+  blobProgressSchema,
+  blobQuerySchema,
+  blobsBodySchema,
+  emptySchema,
+} from '../../../api/schemas.ts';
+import { sendStream } from '../../../api/streams.ts';
+import { must } from '../../../core/base/assert.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+
+const tags = ['artifacts'];
+const errors = ['artifact_missing', 'artifact_damaged', 'disk_full'] as const;
+/** The type of a piece in a request, and of an answer. */
+export const PIECE_TYPE = 'application/octet-stream';
+
+export function blobRoutes(api: Api, context: RouteContext, blobs: BlobService): void {
+  userRoutes(api, context, blobs);
+  childRoute(api, context, blobs);
+  replicaRoutes(api, context, blobs);
+}
+
+function userRoutes(api: Api, context: RouteContext, blobs: BlobService): void {
+  const access = must(context.blobAccess, 'the rules for blobs');
+  api.put(
+    '/v1/blobs/:sha256',
+    {
+      schema: {
+        operationId: 'putBlob',
+        summary: 'Takes a piece of a file for an artifact, and returns how much is there',
+        description: `The body has the type ${PIECE_TYPE}. \`bytes\` is the size of the whole file, and \`from\` the position of the piece. A piece that does not continue what is there is ignored.`,
+        tags,
+        params: blobParamsSchema,
+        querystring: blobQuerySchema,
+        response: { 200: blobProgressSchema },
+      },
+      config: {
+        permission: 'objects.write',
+        errors: [...errors, 'too_large', 'too_slow', 'quota_exceeded', 'limit_reached'],
+      },
+    },
+    async (request) => {
+      const piece = request.body ?? Buffer.alloc(0);
+      if (!Buffer.isBuffer(piece)) throw invalid('Content-Type', `expected ${PIECE_TYPE}`);
+      const { blob, from } = wanted(request);
+      return { received: await access.receive(request.backend, blob, from, piece) };
+    },
+  );
+
+  api.get(
+    '/v1/blobs/:sha256',
+    {
+      schema: {
+        operationId: 'getBlob',
+        summary: 'Returns a file of an artifact, from a position on',
+        tags,
+        params: blobParamsSchema,
+        querystring: blobQuerySchema,
+        produces: [PIECE_TYPE],
+      },
+      config: { permission: 'objects.read', errors },
+    },
+    async (request, reply) => {
+      const signal = context.streams.enter(reply);
+      const { blob, from } = wanted(request);
+      const refusal = await access.refuse(request.backend, [blob]);
+      if (refusal) throw refusalError(refusal);
+      await send(reply, await blobs.read(blob, from), signal);
+    },
+  );
+}
+
+function childRoute(api: Api, context: RouteContext, blobs: BlobService): void {
+  const { admission } = context;
+  if (!admission) return;
+  api.get(
+    '/v1/children/blobs/:sha256',
+    {
+      onRequest: async (request) => blobs.checkChild(authenticatedPeer(request, admission)),
+      schema: {
+        operationId: 'getBlobAsChild',
+        summary: 'Returns a file of an artifact to a node or a cluster whose work needs it',
+        tags,
+        params: blobParamsSchema,
+        querystring: blobQuerySchema,
+        produces: [PIECE_TYPE],
+      },
+      config: { access: 'certificate', errors: [...errors, 'certificate_refused', 'not_a_member'] },
+    },
+    async (request, reply) => {
+      const { signal } = callSignal(reply, context.clock);
+      const { blob, from } = wanted(request);
+      const { name } = authenticatedPeer(request, admission);
+      // The same error as for a missing blob, so that a child cannot probe for files.
+      if (!(await blobs.childReads.mayRead(name, blob.sha256)))
+        throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
+      await send(reply, await blobs.read(blob, from), signal);
+    },
+  );
+}
+
+function replicaRoutes(api: Api, context: RouteContext, blobs: BlobService): void {
+  const { replicas } = context;
+  if (!replicas) return;
+  const onRequest = async (request: FastifyRequest) =>
+    replicas.checkMember(authenticatedPeer(request, replicas));
+  const config = {
+    access: 'certificate',
+    errors: [...errors, 'certificate_refused', 'not_a_member'],
+  } as const;
+
+  api.get(
+    '/v1/replicas/blobs/:sha256',
+    {
+      onRequest,
+      schema: {
+        operationId: 'getBlobAsReplica',
+        summary: 'Returns a file of an artifact to another replica, if this one has all of it',
+        tags,
+        params: blobParamsSchema,
+        querystring: blobQuerySchema,
+        produces: [PIECE_TYPE],
+      },
+      config,
+    },
+    async (request, reply) => {
+      const { signal } = callSignal(reply, context.clock);
+      const { blob, from } = wanted(request);
+      await send(reply, await blobs.readOwn(blob, from), signal);
+    },
+  );
+
+  api.post(
+    '/v1/replicas/blobs',
+    {
+      onRequest,
+      schema: {
+        operationId: 'copyBlobs',
+        summary: 'Copies files from the other replicas, and answers when they are on disk',
+        tags,
+        body: blobsBodySchema,
+        response: { 200: emptySchema },
+      },
+      config,
+    },
+    async (request) => {
+      for (const blob of request.body.blobs) await blobs.obtain(blob);
+      return {};
+    },
+  );
+}
+
+function wanted({ params, query }: FastifyRequest): {
+  readonly blob: BlobReference;
+  readonly from: number;
+} {
+  const { sha256 } = params as { readonly sha256: string };
+  const { bytes, from } = query as { readonly bytes: number; readonly from: number };
+  return { blob: { sha256, bytes, folder: false }, from };
+}
+
+function send(
+  reply: FastifyReply,
+  bytes: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+): Promise<void> {
+  const headers = { 'content-type': PIECE_TYPE };
+  return sendStream(reply, 200, headers, Readable.from(bytes, { objectMode: false }), signal);
+}

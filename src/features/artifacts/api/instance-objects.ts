@@ -1,0 +1,179 @@
+/**
+ * Objects for the instances and tasks of a node, which asks for them
+ * (src/features/artifacts/node/object-server.ts). An instance has only the objects that its spec
+ * names.
+ */
+import type { FastifyRequest } from 'fastify';
+import { type Api, type BlobService, type JoinService, submit } from '../../../api/context.ts';
+import { authenticatedPeer } from '../../../api/membership.ts';
+import {
+  instanceObjectBodySchema,
+  instanceObjectParamsSchema,
+  instanceParamsSchema,
+  list,
+  objectsQuerySchema,
+  outcomeSchema,
+} from '../../../api/schemas.ts';
+import type { ProgramObjects } from '../../../core/access/program-objects.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { type ObjectView, objectViewSchema } from '../../../core/model/object.ts';
+import { blobOf } from '../../../core/model/spec/artifact.ts';
+import { OBJECTS_PAGE } from './objects.ts';
+
+const tags = ['objects'];
+const errors = ['certificate_refused', 'not_a_member', 'not_found', 'object_not_allowed'] as const;
+const config = { access: 'certificate', errors } as const;
+const PATH = '/v1/children/instances/:id/objects';
+
+/** Checks the node that asks, and then what its instance may do. */
+class ObjectAccess {
+  readonly #admission: Pick<JoinService, 'peerOf'>;
+  readonly #blobs: BlobService;
+
+  constructor(admission: Pick<JoinService, 'peerOf'>, blobs: BlobService) {
+    this.#admission = admission;
+    this.#blobs = blobs;
+  }
+
+  readonly onRequest = async (request: FastifyRequest): Promise<void> => {
+    const peer = authenticatedPeer(request, this.#admission);
+    this.#blobs.checkChild(peer);
+    // Programs in a cluster list and write the objects of that cluster, never those of its parent.
+    if (peer.kind !== 'node')
+      throw new CodedError('certificate_refused', 'only nodes act for their instances');
+  };
+
+  nodeOf(request: FastifyRequest): string {
+    return authenticatedPeer(request, this.#admission).name;
+  }
+
+  objectsOf(request: FastifyRequest): ProgramObjects {
+    const { id } = request.params as { readonly id: string };
+    return this.#blobs.objectUsesOf(this.nodeOf(request), id);
+  }
+
+  /** Returns the key under which the object is stored. Throws `object_not_allowed`. */
+  check(request: FastifyRequest, access: 'read' | 'write'): string {
+    const { id, key } = request.params as { readonly id: string; readonly key: string };
+    const objects = this.objectsOf(request);
+    if (!objects.mayAsk(key, access === 'write'))
+      throw new CodedError('object_not_allowed', `${id} wants to ${access} ${key}`);
+    return objects.storedKey(key);
+  }
+
+  /** Rejects with `not_found`, also if the object exists and is not shared. */
+  async read(request: FastifyRequest): Promise<ObjectView> {
+    const { backend } = request;
+    const key = this.check(request, 'read');
+    const objects = this.objectsOf(request);
+    const found =
+      backend.objects.get(key) ?? (objects.readsAbove ? await this.#blobs.parentObject(key) : null);
+    const shown = found && objects.show(found);
+    if (!shown) throw new CodedError('not_found', `object ${key}`);
+    this.#blobs.childReads.allowObject(this.nodeOf(request), found);
+    return shown;
+  }
+}
+
+export function instanceObjectRoutes(
+  api: Api,
+  admission: Pick<JoinService, 'peerOf'>,
+  blobs: BlobService,
+): void {
+  const access = new ObjectAccess(admission, blobs);
+  readRoutes(api, access);
+  writeRoutes(api, access, blobs);
+}
+
+function readRoutes(api: Api, access: ObjectAccess): void {
+  const { onRequest } = access;
+  api.get(
+    PATH,
+    {
+      onRequest,
+      schema: {
+        operationId: 'listInstanceObjects',
+        summary: 'Lists the objects that an instance of the asking node may read',
+        tags,
+        params: instanceParamsSchema,
+        querystring: objectsQuerySchema,
+        response: { 200: list(objectViewSchema) },
+      },
+      config,
+    },
+    (request) => {
+      const { after, pattern } = request.query;
+      const objects = access.objectsOf(request);
+      const found = request.backend.objects.matching(
+        objects.storedKey(pattern),
+        after && objects.storedKey(after),
+      );
+      return {
+        items: found.flatMap((object) => objects.show(object) ?? []).slice(0, OBJECTS_PAGE),
+      };
+    },
+  );
+
+  api.get(
+    `${PATH}/:key`,
+    {
+      onRequest,
+      schema: {
+        operationId: 'getInstanceObject',
+        summary: 'Returns the version, the size and the hash of such an object',
+        tags,
+        params: instanceObjectParamsSchema,
+        response: { 200: objectViewSchema },
+      },
+      config,
+    },
+    (request) => access.read(request),
+  );
+}
+
+function writeRoutes(api: Api, access: ObjectAccess, blobs: BlobService): void {
+  const { onRequest } = access;
+  api.put(
+    `${PATH}/:key`,
+    {
+      onRequest,
+      schema: {
+        operationId: 'setInstanceObject',
+        summary: 'Sets an object for an instance; the contents are fetched from the asking node',
+        tags,
+        params: instanceObjectParamsSchema,
+        body: instanceObjectBodySchema,
+        response: { 200: objectViewSchema },
+      },
+      config: {
+        access: 'certificate',
+        errors: [...errors, 'artifact_missing', 'conflict', 'disk_full', 'limit_reached'],
+      },
+    },
+    async (request) => {
+      const key = access.check(request, 'write');
+      await blobs.obtainFrom(access.nodeOf(request), blobOf(request.body));
+      await submit(request, { type: 'setObjects', objects: [{ key, ...request.body }] });
+      return access.read(request);
+    },
+  );
+
+  api.delete(
+    `${PATH}/:key`,
+    {
+      onRequest,
+      schema: {
+        operationId: 'deleteInstanceObject',
+        summary: 'Deletes an object for an instance',
+        tags,
+        params: instanceObjectParamsSchema,
+        response: { 200: outcomeSchema },
+      },
+      config,
+    },
+    (request) => {
+      const pattern = access.check(request, 'write');
+      return submit(request, { type: 'deleteObjects', pattern });
+    },
+  );
+}

@@ -1,0 +1,157 @@
+/** Objects: named values that change. Their contents are blobs (blobs.ts). */
+import type { FastifyRequest } from 'fastify';
+import { type Api, type RouteContext, submit } from '../../../api/context.ts';
+import { authenticatedPeer } from '../../../api/membership.ts';
+import {
+  deleteObjectsQuerySchema,
+  list,
+  objectParamsSchema,
+  objectsQuerySchema,
+  outcomeSchema,
+  setObjectsBodySchema,
+} from '../../../api/schemas.ts';
+import { isAllowed } from '../../../core/access/principal.ts';
+import { DEFAULT_NAMESPACE, fullKey } from '../../../core/base/namespaces.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { type ObjectView, objectViewSchema } from '../../../core/model/object.ts';
+import type { RequestOutcome } from '../../../core/model/requests.ts';
+
+const tags = ['objects'];
+export const OBJECTS_PAGE = 1_000;
+
+export function objectRoutes(api: Api, context: RouteContext): void {
+  readRoutes(api, context);
+  writeRoutes(api);
+  childRoute(api, context);
+}
+
+function readRoutes(api: Api, context: RouteContext): void {
+  api.get(
+    '/v1/objects',
+    {
+      schema: {
+        operationId: 'listObjects',
+        summary: 'Lists objects in alphabetical order',
+        description: `At most ${OBJECTS_PAGE}. The next page begins after the last key: \`?after=KEY\`. In a pattern, \`*\` stands for any characters.`,
+        tags,
+        querystring: objectsQuerySchema,
+        response: { 200: list(objectViewSchema) },
+      },
+      config: { permission: 'objects.read' },
+    },
+    ({ backend, query: { after, pattern } }) => ({
+      items: backend.objects.matching(pattern, after).slice(0, OBJECTS_PAGE),
+    }),
+  );
+
+  api.get(
+    '/v1/objects/:key',
+    {
+      schema: {
+        operationId: 'getObject',
+        summary: 'Returns the version, the size and the hash of an object',
+        description:
+          'A cluster also returns objects of its parent, and the last copy while the parent is away.',
+        tags,
+        params: objectParamsSchema,
+        response: { 200: objectViewSchema },
+      },
+      config: { permission: 'objects.read', errors: ['not_found'] },
+    },
+    (request) => objectOf(context, request, request.params.key),
+  );
+}
+
+function writeRoutes(api: Api): void {
+  api.post(
+    '/v1/objects',
+    {
+      schema: {
+        operationId: 'setObjects',
+        summary: 'Sets objects, all or none of them; their contents have to be there',
+        tags,
+        body: setObjectsBodySchema,
+        response: { 200: outcomeSchema },
+      },
+      config: {
+        permission: 'objects.write',
+        errors: ['conflict', 'limit_reached', 'artifact_missing'],
+      },
+    },
+    (request): Promise<RequestOutcome> => {
+      // `default:a` and `a` are one object.
+      const objects = request.body.objects.map((one) => ({
+        ...one,
+        key: fullKey(one.key, DEFAULT_NAMESPACE),
+      }));
+      return submit(request, { type: 'setObjects', objects });
+    },
+  );
+
+  api.delete(
+    '/v1/objects',
+    {
+      schema: {
+        operationId: 'deleteObjects',
+        summary: 'Deletes all objects that match a pattern',
+        tags,
+        querystring: deleteObjectsQuerySchema,
+        response: { 200: outcomeSchema },
+      },
+      config: { permission: 'objects.write', errors: ['not_found'] },
+    },
+    (request): Promise<RequestOutcome> =>
+      submit(request, { type: 'deleteObjects', pattern: request.query.pattern }),
+  );
+}
+
+function childRoute(api: Api, context: RouteContext): void {
+  const { admission, blobs } = context;
+  if (!admission || !blobs) return;
+  api.get(
+    '/v1/children/objects/:key',
+    {
+      onRequest: async (request) => {
+        const peer = authenticatedPeer(request, admission);
+        blobs.checkChild(peer);
+        // A node gets the objects of its tasks with their leases.
+        if (peer.kind !== 'cluster')
+          throw new CodedError('certificate_refused', 'only clusters can read objects');
+      },
+      schema: {
+        operationId: 'getObjectAsChild',
+        summary: 'Returns the same to a cluster, if its work names the object or sites may read it',
+        tags,
+        params: objectParamsSchema,
+        response: { 200: objectViewSchema },
+      },
+      config: {
+        access: 'certificate',
+        errors: ['not_found', 'certificate_refused', 'not_a_member'],
+      },
+    },
+    async (request) => {
+      const { key } = request.params;
+      const object = request.backend.objects.get(key) ?? (await blobs.parentObject(key));
+      const { name } = authenticatedPeer(request, admission);
+      if (object && blobs.childReads.allowObject(name, object)) return object;
+      throw new CodedError('not_found', `object ${key}`);
+    },
+  );
+}
+
+/**
+ * A cluster also knows the objects of its parent. The parent does not say which level has declared
+ * one, so the user needs the permission for all namespaces. Rejects with `not_found`.
+ */
+async function objectOf(
+  { blobAccess, blobs }: RouteContext,
+  { backend }: FastifyRequest,
+  key: string,
+): Promise<ObjectView> {
+  const asksParent = isAllowed(backend.principal, 'objects.read');
+  const object = backend.objects.get(key) ?? (asksParent ? await blobs?.parentObject(key) : null);
+  if (!object) throw new CodedError('not_found', `object ${key}`);
+  blobAccess?.allow(backend.principal, object.sha256); // spares the download a search
+  return object;
+}

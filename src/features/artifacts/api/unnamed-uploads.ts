@@ -1,0 +1,63 @@
+/**
+ * Counts the uploads that no artifact or object names yet. They belong to no namespace, but they
+ * stay on the disk for `limits.blobKeptMs`, so without a limit one user could fill it (ADR 0051).
+ */
+import { limits } from '../../../core/base/limits/limits.ts';
+import { formatBytes } from '../../../core/base/quantity.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { diskBytesOf, type FileBlob } from '../../../core/model/spec/artifact.ts';
+
+interface UserUploads {
+  /** By `keyOf`, least recently written first. */
+  readonly blobs: Map<string, { readonly diskBytes: number; readonly atMs: number }>;
+  diskBytes: number;
+}
+
+export class UnnamedUploads {
+  readonly #users = new Map<string, UserUploads>();
+
+  /**
+   * Counts a blob with its claimed size, or throws `quota_exceeded`. `quotaBytes` returns the sum
+   * of the user's disk quotas, or infinity. The limit is twice that, so that a user can start
+   * again after an abandoned upload, plus room for the list of a folder.
+   */
+  add(user: string, blob: FileBlob, nowMs: number, quotaBytes: () => number): void {
+    const uploads = this.#users.get(user) ?? { blobs: new Map(), diskBytes: 0 };
+    for (const [key, { atMs }] of uploads.blobs) {
+      if (nowMs - atMs < limits.blobKeptMs) break;
+      forget(uploads, key);
+    }
+    const diskBytes = diskBytesOf(blob.bytes);
+    if (!forget(uploads, keyOf(blob))) {
+      const maxBytes = 2 * quotaBytes() + limits.artifactListBytes;
+      if (maxBytes === Number.POSITIVE_INFINITY) return;
+      if (uploads.diskBytes + diskBytes > maxBytes) {
+        const [wanted, most] = [uploads.diskBytes + diskBytes, maxBytes].map(formatBytes);
+        const what = `disk: your uploads without a name would take ${wanted}, and may take ${most}`;
+        throw new CodedError('quota_exceeded', what);
+      }
+      if (uploads.blobs.size >= limits.knownBlobs)
+        throw new CodedError('limit_reached', `${limits.knownBlobs} uploads without a name`);
+    }
+    uploads.blobs.set(keyOf(blob), { diskBytes, atMs: nowMs });
+    uploads.diskBytes += diskBytes;
+    this.#users.set(user, uploads);
+  }
+
+  /** These blobs count towards the quota of a namespace from now on. */
+  remove(user: string, blobs: readonly FileBlob[]): void {
+    const uploads = this.#users.get(user);
+    if (!uploads) return;
+    for (const blob of blobs) forget(uploads, keyOf(blob));
+    if (uploads.blobs.size === 0) this.#users.delete(user);
+  }
+}
+
+function keyOf({ bytes, sha256 }: FileBlob): string {
+  return `${sha256} ${bytes}`;
+}
+
+function forget(uploads: UserUploads, key: string): boolean {
+  uploads.diskBytes -= uploads.blobs.get(key)?.diskBytes ?? 0;
+  return uploads.blobs.delete(key);
+}

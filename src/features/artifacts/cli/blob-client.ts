@@ -1,0 +1,43 @@
+/** The routes for artifacts: their names, and the blobs that contain them (ADR 0030). */
+import { type ApplyOutcome, blobProgressSchema, outcomeSchema } from '../../../api/schemas.ts';
+import { accept } from '../../../cli/api/accept.ts';
+import type { ApiTransport } from '../../../cli/api/transport.ts';
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+import { API_VERSION } from '../../../core/model/spec/service.ts';
+import type { ArtifactSpec } from '../core/kind/schema.ts';
+
+export class BlobClient {
+  readonly #transport: ApiTransport;
+
+  constructor(transport: ApiTransport) {
+    this.#transport = transport;
+  }
+
+  /** Returns how much of the blob is there. */
+  async send(blob: BlobReference, from: number, body: Uint8Array): Promise<number> {
+    const answer = await this.#transport.json('PUT', pathOf(blob, from), { body });
+    return accept(blobProgressSchema, answer).received;
+  }
+
+  /** Its bytes from this position on. Throws `StreamBroken` if the connection breaks. */
+  read(blob: BlobReference, from: number): AsyncGenerator<Buffer> {
+    return this.#transport.stream(pathOf(blob, from), 'application/octet-stream');
+  }
+
+  /** Names an artifact whose contents have been sent. */
+  async name(
+    name: string,
+    spec: ArtifactSpec,
+    labels?: Readonly<Record<string, string>>,
+  ): Promise<ApplyOutcome> {
+    const body = { apiVersion: API_VERSION, kind: 'Artifact', metadata: { name, labels }, spec };
+    return accept(
+      outcomeSchema,
+      await this.#transport.json('PUT', `/v1/artifacts/${name}`, { body }),
+    );
+  }
+}
+
+function pathOf({ bytes, sha256 }: BlobReference, from: number): string {
+  return `/v1/blobs/${sha256}?bytes=${bytes}&from=${from}`;
+}

@@ -1,0 +1,207 @@
+/** `tendril object set | get | list | share | rm | snapshot | restore` */
+
+import { resolve } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import type { Command } from 'commander';
+import { withClient } from '../../../cli/connect.ts';
+import { describeSharing, fullNameIn } from '../../../cli/namespaces.ts';
+import { addExamples, addOutputOption, wholeNumber } from '../../../cli/options.ts';
+import { formatAge } from '../../../cli/output/age.ts';
+import { readableBytes } from '../../../cli/output/amounts.ts';
+import { formatTable } from '../../../cli/output/table.ts';
+import type { Shell } from '../../../cli/shell.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { fullKey, relativeKey, shortKey } from '../../../core/base/namespaces.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { artifactKind } from '../core/kind/kind.ts';
+import type { ArtifactView } from '../core/kind/schema.ts';
+import { fetchContents, filesOf } from './fetch.ts';
+import { sendContents } from './send.ts';
+import { folderOrigin, originsOf } from './sources.ts';
+import { UploadGuard } from './upload-guard.ts';
+
+const PATTERN = 'pattern of keys, in which * stands for any characters';
+
+export function register(program: Command, shell: Shell): void {
+  const group = program
+    .command('object')
+    .description('Stores named values that change, such as results and trained models.');
+  registerSet(group, shell);
+  registerGet(group, shell);
+  registerList(group, shell);
+  registerShare(group, shell);
+  registerRemove(group, shell);
+  registerSnapshot(group, shell);
+  registerRestore(group, shell);
+}
+
+function registerSet(group: Command, shell: Shell): void {
+  const set = group
+    .command('set')
+    .description('Sets an object to the contents of a file.')
+    .argument('<key>', 'for example models/latest')
+    .argument('<file>', 'file with the new contents')
+    .option(
+      '--if-version <n>',
+      'only if the object has this version now; 0: only if it does not exist',
+      wholeNumber,
+    );
+  addExamples(
+    set,
+    'tendril object set models/latest ./weights.bin',
+    'tendril object set models/latest ./weights.bin --if-version 7',
+  ).action(
+    (
+      written: string,
+      path: string,
+      { ifVersion }: { readonly ifVersion?: number },
+      called: Command,
+    ) =>
+      withClient(shell, called, async ({ blobs, objects, transport }) => {
+        const key = fullKey(written, transport.namespace);
+        const guard = await UploadGuard.open(shell, called.optsWithGlobals());
+        const origins = await originsOf(guard, path);
+        const [{ blob } = { blob: null }] = origins;
+        if (!blob || blob.folder || origins.length > 1)
+          throw new CodedError('invalid_request', `${path} is a folder, and an object is one file`);
+        const { bytes, sha256 } = blob;
+        const name = () => objects.set([{ key, sha256, bytes, ifVersion }]);
+        const { effect } = await sendContents(blobs, shell, origins, name);
+        shell.stdout.write(`${key} ${effect}\n`);
+      }),
+  );
+}
+
+function registerGet(group: Command, shell: Shell): void {
+  const get = group
+    .command('get')
+    .description('Writes the contents of an object to a new file.')
+    .argument('<key>', 'key of the object')
+    .argument('<file>', 'file to write, or - for the output');
+  addExamples(get, 'tendril object get models/latest ./weights.bin').action(
+    (written: string, path: string, _flags: unknown, called: Command) =>
+      withClient(shell, called, async ({ blobs, objects, transport }) => {
+        const key = fullKey(written, transport.namespace);
+        const { bytes, readAtMs, sha256, version } = await objects.get(key);
+        const blob = { sha256, bytes, folder: false };
+        const isPiped = path === '-';
+        if (isPiped) await pipeline(blobs.read(blob, 0), shell.stdout, { end: false });
+        else await fetchContents(blobs, blob, resolve(shell.cwd, path));
+        const readAt =
+          readAtMs === undefined ? '' : ` (${formatAge(shell.nowMs() - readAtMs)} ago)`;
+        const output = isPiped ? shell.stderr : shell.stdout;
+        output.write(`${key} has version ${version}${readAt}\n`);
+      }),
+  );
+}
+
+function registerList(group: Command, shell: Shell): void {
+  const list = addOutputOption(group.command('list'), ['table', 'json'])
+    .description('Lists objects.')
+    .argument('[pattern]', PATTERN, '*');
+  addExamples(list, "tendril object list 'models/*'").action(
+    (pattern: string, { output }: { readonly output: string }, called: Command) =>
+      withClient(shell, called, async ({ objects, transport }) => {
+        const items = await objects.list(fullKey(pattern, transport.namespace));
+        const isAnyShared = items.some(({ sharedWith }) => sharedWith !== undefined);
+        const head = ['KEY', 'VERSION', 'SIZE', 'CHANGED', ...(isAnyShared ? ['SHARED WITH'] : [])];
+        const rows = items.map(({ bytes, key, sharedWith = [], updatedAtMs, version }) => [
+          relativeKey(key, transport.namespace),
+          String(version),
+          readableBytes(bytes),
+          formatAge(shell.nowMs() - updatedAtMs),
+          ...(isAnyShared ? [sharedWith.join(',')] : []),
+        ]);
+        if (output === 'json') shell.stdout.write(`${JSON.stringify({ items }, null, 2)}\n`);
+        else if (rows.length === 0) shell.stderr.write('There are no objects.\n');
+        else shell.stdout.write(formatTable({ head, rows }));
+      }),
+  );
+}
+
+function registerShare(group: Command, shell: Shell): void {
+  const share = group
+    .command('share')
+    .description(
+      'Sets the other namespaces that may read an object, also after it changes. `sites` stands for all clusters below.',
+    )
+    .argument('<key>', 'key of the object')
+    .argument('[namespaces...]', 'all of them; none ends the sharing');
+  addExamples(
+    share,
+    'tendril object share models/latest shop blog',
+    'tendril object share prices sites',
+  ).action((written: string, sharedWith: string[], _flags: unknown, called: Command) =>
+    withClient(shell, called, async ({ objects, transport }) => {
+      const { bytes, key, sha256, version } = await objects.get(
+        fullKey(written, transport.namespace),
+      );
+      await objects.set([{ key, sha256, bytes, ifVersion: version, sharedWith }]);
+      shell.stdout.write(`${key} ${describeSharing(sharedWith)}\n`);
+    }),
+  );
+}
+
+function registerRemove(group: Command, shell: Shell): void {
+  const remove = group
+    .command('rm')
+    .description('Deletes all objects that match a pattern.')
+    .argument('<patterns...>', PATTERN);
+  addExamples(remove, 'tendril object rm models/old', "tendril object rm '*'").action(
+    (patterns: string[], _flags: unknown, called: Command) =>
+      withClient(shell, called, async ({ objects, transport }) => {
+        for (const pattern of patterns) {
+          const { name } = await objects.delete(fullKey(pattern, transport.namespace));
+          shell.stdout.write(`${name} deleted\n`);
+        }
+      }),
+  );
+}
+
+function registerSnapshot(group: Command, shell: Shell): void {
+  const snapshot = group
+    .command('snapshot')
+    .description('Keeps the present contents of objects as an artifact. Nothing is copied.')
+    .argument('<artifact>', 'name of the artifact')
+    .argument('[pattern]', PATTERN, '*');
+  addExamples(snapshot, "tendril object snapshot friday 'models/*'").action(
+    (written: string, pattern: string, _flags: unknown, called: Command) =>
+      withClient(shell, called, async (client) => {
+        const { blobs, objects, transport } = client;
+        const name = fullNameIn(client, 'artifact', written);
+        const items = await objects.list(fullKey(pattern, transport.namespace));
+        const files = items.map(({ bytes, key, sha256 }) => ({
+          path: shortKey(key),
+          sha256,
+          bytes,
+        }));
+        const origin = folderOrigin(files);
+        await sendContents(blobs, shell, [origin], () => blobs.name(name, origin.blob));
+        shell.stdout.write(`artifact/${name} has ${files.length} objects\n`);
+      }),
+  );
+}
+
+function registerRestore(group: Command, shell: Shell): void {
+  const restore = group
+    .command('restore')
+    .description('Sets objects to the contents that a snapshot has. Other objects stay.')
+    .argument('<artifact>', 'name of the snapshot, or of any folder');
+  addExamples(restore, 'tendril object restore friday').action(
+    (written: string, _flags: unknown, called: Command) =>
+      withClient(shell, called, async (client) => {
+        const name = fullNameIn(client, 'artifact', written);
+        const { spec } = (await client.resource(artifactKind, name)) as ArtifactView;
+        if (!spec.folder) throw new CodedError('conflict', `artifact ${name} is not a folder`);
+        const files = await filesOf(client.blobs, spec);
+        const values = files.map(({ bytes, path, sha256 }) => ({
+          key: fullKey(path, client.transport.namespace),
+          sha256,
+          bytes,
+        }));
+        for (let at = 0; at < values.length; at += limits.objectsPerRequest)
+          await client.objects.set(values.slice(at, at + limits.objectsPerRequest));
+        shell.stdout.write(`${values.length} objects restored\n`);
+      }),
+  );
+}

@@ -1,0 +1,64 @@
+/** Sends local files along with a command (`tendril run`). */
+
+import { existsSync } from 'node:fs';
+import { isAbsolute, normalize, resolve } from 'node:path';
+import type { ApiClient } from '../../../cli/api/api-client.ts';
+import { fullNameIn } from '../../../cli/namespaces.ts';
+import type { Shell } from '../../../cli/shell.ts';
+import { must } from '../../../core/base/assert.ts';
+import { newRunId } from '../../tasks/cli/run-options.ts';
+import { artifactKind } from '../core/kind/kind.ts';
+import { sendContents } from './send.ts';
+import { originsOf } from './sources.ts';
+import type { UploadGuard } from './upload-guard.ts';
+
+/**
+ * The relative paths in the command that exist here, and the ones that the user names. As in a
+ * shell, the first word is a file only if it has a slash.
+ */
+export function filesToSend(
+  { cwd }: Pick<Shell, 'cwd'>,
+  [program = '', ...args]: readonly string[],
+  named: readonly string[],
+): string[] {
+  const words = [...(program.includes('/') ? [program] : []), ...args];
+  const found = words.filter((word) => word !== '' && existsSync(resolve(cwd, word)));
+  const paths = [
+    ...new Set([...named, ...found].map((path) => normalize(path).replace(/\/$/, ''))),
+  ];
+  const inside = paths.filter((path) => !isAbsolute(path) && !/^\.\.?(\/|$)/.test(path));
+  return inside.filter((path) => !inside.some((folder) => path.startsWith(`${folder}/`)));
+}
+
+export interface SentFile {
+  /** On this machine. */
+  readonly source: string;
+  /** In the working folder of the task. */
+  readonly path: string;
+}
+
+/**
+ * Calls `submit` while the files are artifacts. The run keeps their contents, so they need no name
+ * afterwards.
+ */
+export async function withRunFiles<T>(
+  client: ApiClient,
+  shell: Shell,
+  guard: UploadGuard,
+  files: readonly SentFile[],
+  submit: (artifacts: { readonly name: string; readonly path: string }[]) => Promise<T>,
+): Promise<T> {
+  const artifacts: { name: string; path: string }[] = [];
+  try {
+    for (const { path, source } of files) {
+      const name = fullNameIn(client, 'artifact', newRunId('sent'));
+      const origins = await originsOf(guard, source);
+      const { blob } = must(origins.at(-1), 'a blob');
+      await sendContents(client.blobs, shell, origins, () => client.blobs.name(name, blob));
+      artifacts.push({ name, path });
+    }
+    return await submit(artifacts);
+  } finally {
+    for (const { name } of artifacts) await client.deleteResource(artifactKind, name);
+  }
+}

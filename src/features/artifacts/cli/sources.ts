@@ -1,0 +1,88 @@
+/** The blobs of a file or a folder on this machine (ADR 0030). */
+
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { readableBytes } from '../../../cli/output/amounts.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import {
+  type BlobReference,
+  type FolderFile,
+  writeFolder,
+} from '../../../core/model/spec/artifact.ts';
+import { findPathProblem } from '../../../core/model/spec/paths.ts';
+import type { UploadGuard } from './upload-guard.ts';
+
+/** A blob, and its bytes or the file with them. */
+export interface BlobOrigin {
+  readonly blob: BlobReference;
+  readonly bytes: string | Uint8Array;
+}
+
+/** For a folder: the blobs of its files, then the blob with their list. */
+export async function originsOf(
+  guard: UploadGuard,
+  written: string,
+): Promise<readonly BlobOrigin[]> {
+  const path = await guard.admitArgument(written);
+  const found = await stat(path).catch(() => null);
+  if (found === null) throw new CodedError('invalid_request', `${path} does not exist`);
+  if (!found.isDirectory()) return [await fileOrigin(guard, path)];
+  const files: FolderFile[] = [];
+  const origins: BlobOrigin[] = [];
+  for (const name of await namesIn(path)) {
+    const problem = findPathProblem(name, 'entry');
+    if (problem !== null)
+      throw new CodedError(
+        'invalid_request',
+        `${JSON.stringify(join(path, name))}: expected ${problem}`,
+      );
+    const origin = await fileOrigin(guard, await guard.admitFrom(path, name));
+    origins.push(origin);
+    files.push({ path: name, ...origin.blob });
+  }
+  return [...origins, folderOrigin(files)];
+}
+
+export function folderOrigin(files: readonly FolderFile[]): BlobOrigin {
+  const bytes = Buffer.from(writeFolder(files));
+  const sha256 = createHash('sha256').update(bytes).digest('hex');
+  return { blob: { sha256, bytes: bytes.length, folder: true }, bytes };
+}
+
+async function fileOrigin(guard: UploadGuard, path: string): Promise<BlobOrigin> {
+  // Reading such a file would take many minutes.
+  if ((await stat(path)).size > limits.blobBytes)
+    throw new CodedError('too_large', `${path} has more than ${readableBytes(limits.blobBytes)}`);
+  const { bytes, sha256 } = await hashOf(path, guard);
+  return { blob: { sha256, bytes, folder: false }, bytes: path };
+}
+
+/** With `guard`, rejects if the file contains a token of the user. */
+export async function hashOf(
+  path: string,
+  guard?: UploadGuard,
+): Promise<Pick<BlobReference, 'bytes' | 'sha256'>> {
+  const hash = createHash('sha256');
+  const file = createReadStream(path);
+  await pipeline(guard?.withoutTokens(path, file) ?? file, hash);
+  return { sha256: hash.digest('hex'), bytes: file.bytesRead };
+}
+
+/** The files in a folder and its subfolders. Links count as files, and are not entered. */
+async function namesIn(folder: string): Promise<readonly string[]> {
+  const names: string[] = [];
+  for (const entry of await readdir(folder, { withFileTypes: true })) {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory())
+      names.push(...(await namesIn(path)).map((name) => `${entry.name}/${name}`));
+    else if ((await stat(path).catch(() => null))?.isFile()) names.push(entry.name);
+    else throw new CodedError('invalid_request', `${path} is not a file`);
+  }
+  if (names.length > limits.artifactFiles)
+    throw new CodedError('too_large', `${folder} has more than ${limits.artifactFiles} files`);
+  return names;
+}

@@ -1,0 +1,134 @@
+/**
+ * Decides which local data may leave this machine (ADR 0049). A manifest or a folder may come from
+ * someone else, who then chooses what the command line reads.
+ *
+ *  UG1. A file from outside a project is sent only if the user has named it, or is shown its path.
+ *  UG2. A link in a project or a folder never leads outside of it.
+ *  UG3. The user's own tokens and config file are never sent as data.
+ */
+import { realpath, stat } from 'node:fs/promises';
+import { isAbsolute, relative, resolve, sep } from 'node:path';
+import { configPath, loadConfig } from '../../../cli/context/config-file.ts';
+import { HintedError } from '../../../cli/hinted-error.ts';
+import { printable, type Shell } from '../../../cli/shell.ts';
+import type { CodedError } from '../../../core/model/errors.ts';
+
+export type UploadShell = Pick<Shell, 'cwd' | 'env' | 'home' | 'stderr'>;
+
+/** Anything shorter is not a real credential, and could match ordinary data. */
+const SECRET_LENGTH_MIN = 16;
+
+export class UploadGuard {
+  readonly #shell: UploadShell;
+  readonly #secrets: readonly string[];
+  /** The device and inode of each config file, which also identify a hard link to it. */
+  readonly #configFiles: readonly (string | null)[];
+  readonly #notes = new Set<string>();
+
+  private constructor(
+    shell: UploadShell,
+    secrets: readonly string[],
+    configFiles: readonly (string | null)[],
+  ) {
+    this.#shell = shell;
+    this.#secrets = secrets;
+    this.#configFiles = configFiles;
+  }
+
+  /** `flags`: the global options of the command. */
+  static async open(
+    shell: UploadShell,
+    flags: { readonly token?: string | undefined } = {},
+  ): Promise<UploadGuard> {
+    // The default file has tokens too, even while TENDRIL_CONFIG names another one.
+    const places = [shell, { ...shell, env: { ...shell.env, TENDRIL_CONFIG: undefined } }];
+    const tokens = [flags.token, shell.env.TENDRIL_TOKEN];
+    for (const place of places) {
+      // A command that needs a broken file reports that when it connects.
+      const { contexts } = await loadConfig(place).catch(() => ({ contexts: [] }));
+      for (const { login, token } of contexts) tokens.push(token, login?.refreshToken);
+    }
+    // The last part of a token is its secret or its signature.
+    const secrets = tokens
+      .map((token = '') => token.trim().split('.').at(-1) ?? '')
+      .filter(({ length }) => length >= SECRET_LENGTH_MIN);
+    const configFiles = await Promise.all(places.map((place) => identityOf(configPath(place))));
+    return new UploadGuard(shell, [...new Set(secrets)], configFiles);
+  }
+
+  /** For a path on the command line. Shows where a link leads, and returns the absolute path. */
+  async admitArgument(written: string, cwd = this.#shell.cwd): Promise<string> {
+    const path = resolve(cwd, written);
+    await this.refuseConfigFile(path);
+    const real = await realpath(path).catch(() => path);
+    if (real !== path && real !== resolve(await realpath(cwd), written))
+      this.#note(`${written} leads through a link to ${real}`);
+    return path;
+  }
+
+  /**
+   * For a path that a file in `folder` names, or for an entry of `folder`. Throws if a link leads
+   * outside. Shows a path that is written to be outside. Returns the absolute path.
+   */
+  async admitFrom(folder: string, written: string): Promise<string> {
+    const path = resolve(folder, written);
+    await this.refuseConfigFile(path);
+    const real = await realpath(path).catch(() => null);
+    if (real === null || isWithin(await realpath(folder), real)) return path;
+    if (isWithin(folder, path))
+      throw new HintedError(
+        'invalid_request',
+        `${path} leads through a link to ${real}, which is outside ${folder}`,
+        [],
+        'If you want to send that file, replace the link with a copy.',
+      );
+    this.#note(`reading ${real}, which is outside ${folder}`);
+    return path;
+  }
+
+  async refuseConfigFile(path: string): Promise<void> {
+    const identity = await identityOf(path);
+    if (identity !== null && this.#configFiles.includes(identity))
+      throw refusal(`${path} is your tendril config file, which contains your tokens`);
+  }
+
+  /** Throws if `data` contains a token of the user. `what`: its source, for the error. */
+  refuseTokens(what: string, data: string | Buffer): void {
+    if (this.#secrets.some((secret) => data.includes(secret)))
+      throw refusal(`${what} contains your own token`);
+  }
+
+  /** Passes the chunks of a file on, and throws instead of one that completes a token. */
+  async *withoutTokens(path: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    const overlap = Math.max(1, ...this.#secrets.map(({ length }) => length));
+    let tail = Buffer.alloc(0);
+    for await (const chunk of chunks) {
+      const window = Buffer.concat([tail, chunk]);
+      this.refuseTokens(path, window);
+      tail = window.subarray(-overlap);
+      yield chunk;
+    }
+  }
+
+  #note(text: string): void {
+    if (!this.#notes.has(text)) this.#shell.stderr.write(`note: ${printable(text)}\n`);
+    this.#notes.add(text);
+  }
+}
+
+function isWithin(folder: string, path: string): boolean {
+  const way = relative(folder, path);
+  return !isAbsolute(way) && way.split(sep)[0] !== '..';
+}
+
+/** Null if the file does not exist. */
+async function identityOf(path: string): Promise<string | null> {
+  const found = await stat(path, { bigint: true }).catch(() => null);
+  return found && `${found.dev}:${found.ino}`;
+}
+
+function refusal(what: string): CodedError {
+  const hint =
+    'Other users could read it, so tendril never sends it. If a service needs a token, create one for it: tendril user create NAME.';
+  return new HintedError('invalid_request', what, [], hint);
+}

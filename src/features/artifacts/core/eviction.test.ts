@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest';
+import { makeRoom } from './eviction.ts';
+
+const LIMITS = { blobCacheBytes: 120, diskReserveBytes: 10, blobKeptMs: 5 };
+/** The second one is the oldest. */
+const stored = [
+  { hash: 'new', bytes: 40, usedMs: 30 },
+  { hash: 'old', bytes: 40, usedMs: 10 },
+  { hash: 'used', bytes: 40, usedMs: 0 },
+  { hash: 'middle', bytes: 40, usedMs: 20 },
+];
+const isUsed = ({ hash }: { readonly hash: string }) => hash === 'used';
+
+test.each([
+  ['nothing while there is room', 10, 1_000, LIMITS, []],
+  [
+    'the oldest if unused ones take too much',
+    10,
+    1_000,
+    { ...LIMITS, blobCacheBytes: 90 },
+    ['old'],
+  ],
+  ['what the disk lacks, with the reserve', 50, 10, LIMITS, ['old', 'middle']],
+  ['nothing if all of it would not be enough', 200, 10, LIMITS, null],
+])('removes %s', (_, neededBytes, freeBytes, limits, removed) => {
+  const space = { stored, isUsed, freeBytes, nowMs: 100 };
+  expect(makeRoom(neededBytes, space, limits)?.map(({ hash }) => hash) ?? null).toEqual(removed);
+});
+
+test('keeps a blob for a while after its last use', () => {
+  const space = { stored, isUsed, freeBytes: 0, nowMs: 22 };
+  expect(makeRoom(30, space, LIMITS)).toMatchObject([{ hash: 'old' }]);
+  expect(makeRoom(31, space, LIMITS)).toBeNull();
+});

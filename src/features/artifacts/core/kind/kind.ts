@@ -1,0 +1,48 @@
+import { usersOf } from '../../../../core/kinds/config/rules.ts';
+import { impactOnUsers } from '../../../../core/kinds/impact.ts';
+import type { ResourceKind } from '../../../../core/kinds/kind.ts';
+import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import { artifactColumns } from './columns.ts';
+import {
+  type ArtifactSpec,
+  type ArtifactView,
+  artifactSchema,
+  artifactViewSchema,
+} from './schema.ts';
+
+export const artifactKind: ResourceKind<ArtifactSpec, ArtifactView> = {
+  kind: 'Artifact',
+  singular: 'artifact',
+  plural: 'artifacts',
+  short: [],
+  permissions: { read: 'objects.read', write: 'objects.write' },
+  isNamespaced: true,
+  summary: 'files and folders, such as programs and models, that services find on their nodes',
+  schema: artifactSchema,
+  viewSchema: artifactViewSchema,
+  columns: artifactColumns,
+  applyRequest: ({ name, labels, spec }) => ({
+    type: 'applyResource',
+    kind: 'Artifact',
+    name,
+    labels,
+    spec,
+  }),
+  deleteRequest: (name) => ({ type: 'deleteResource', kind: 'Artifact', name }),
+  views: ({ state }) => state.resourcesOf('Artifact').map((record) => artifactView(record, state)),
+  view(name, { state }) {
+    const record = state.resource('Artifact', name);
+    return record ? artifactView(record, state) : null;
+  },
+  impact: (declaration, { state }) => impactOnUsers(state, 'Artifact', declaration),
+};
+
+function artifactView(
+  { name, labels, spec, createdAtMs, updatedAtMs }: ResourceRecord,
+  state: OrchestratorState,
+): ArtifactView {
+  const usedBy = usersOf(state, `Artifact/${name}`).map(({ key }) => key);
+  // Parsed when it was applied.
+  return { name, labels, createdAtMs, updatedAtMs, usedBy, spec: spec as ArtifactSpec };
+}

@@ -1,0 +1,30 @@
+/** An Artifact: a file or a folder that services and tasks find on their node. */
+import * as z from 'zod/mini';
+import { labelsSchema } from '../../../../core/model/labels.ts';
+import { metadataSchema, sharedWithSchema } from '../../../../core/model/names.ts';
+import { blobReferenceSchema } from '../../../../core/model/spec/artifact.ts';
+import { API_VERSION } from '../../../../core/model/spec/service.ts';
+
+const artifactSpecSchema = z.extend(blobReferenceSchema, {
+  /** Other namespaces whose services and tasks may use it. */
+  sharedWith: z.optional(sharedWithSchema),
+});
+export type ArtifactSpec = z.output<typeof artifactSpecSchema>;
+
+export const artifactSchema = z.strictObject({
+  apiVersion: z.literal(API_VERSION),
+  kind: z.literal('Artifact'),
+  metadata: metadataSchema,
+  spec: artifactSpecSchema,
+});
+
+export const artifactViewSchema = z.strictObject({
+  name: z.string(),
+  labels: labelsSchema,
+  createdAtMs: z.number(),
+  updatedAtMs: z.number(),
+  /** Services that use it. */
+  usedBy: z.array(z.string()),
+  spec: artifactSpecSchema,
+});
+export type ArtifactView = z.output<typeof artifactViewSchema>;

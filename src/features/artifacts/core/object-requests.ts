@@ -1,0 +1,40 @@
+/** Changes of objects. Their bytes are on a majority of the voters already. */
+
+import { isEqual } from '../../../core/base/equal.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { ok } from '../../../core/base/result.ts';
+import {
+  type RequestHandler,
+  refuseRequest,
+} from '../../../core/orchestrator/state/request-handler.ts';
+
+/** All of them, or none. */
+export const setObjects: RequestHandler<'setObjects'> = (state, { objects }, _changes, atMs) => {
+  const present = objects.map(({ key }) => state.objects.get(key));
+  for (const [index, { ifVersion, key }] of objects.entries()) {
+    const version = present[index]?.version ?? 0;
+    if (ifVersion !== undefined && ifVersion !== version)
+      return refuseRequest('conflict', `object ${key} has version ${version}, not ${ifVersion}`);
+  }
+  const added = present.filter((object) => object === undefined).length;
+  if (state.objects.size + added > limits.objects)
+    return refuseRequest('limit_reached', `${limits.objects} objects in one orchestrator`);
+  const name = objects.length === 1 ? (objects[0]?.key ?? '') : `${objects.length} objects`;
+  const changed = objects.filter(({ sha256, sharedWith }, index) => {
+    const before = present[index];
+    return (
+      before?.sha256 !== sha256 || (sharedWith && !isEqual(sharedWith, before.sharedWith ?? []))
+    );
+  });
+  for (const object of changed) state.objects.set(object, atMs);
+  if (changed.length === 0) return ok({ effect: 'unchanged', name });
+  return ok({ effect: added === objects.length ? 'created' : 'changed', name });
+};
+
+export const deleteObjects: RequestHandler<'deleteObjects'> = (state, { pattern }) => {
+  const found = state.objects.matching(pattern);
+  if (found.length === 0) return refuseRequest('not_found', `object ${pattern}`);
+  for (const { key } of found) state.objects.delete(key);
+  const name = found.length === 1 ? (found[0]?.key ?? '') : `${found.length} objects`;
+  return ok({ effect: 'deleted', name });
+};

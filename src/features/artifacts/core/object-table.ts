@@ -1,0 +1,92 @@
+/**
+ * The objects of an orchestrator, by key.
+ *
+ *  Z5. No version is used twice, also if an object is deleted and set again. So a client that sets
+ *      it only at version N never overwrites a change that it has not seen.
+ */
+import { namespaceOfKey } from '../../../core/base/namespaces.ts';
+import { matchesPattern, type ObjectValue, type ObjectView } from '../../../core/model/object.ts';
+
+export interface StoredObjects {
+  readonly lastVersion: number;
+  readonly objects: readonly ObjectView[];
+}
+
+export class ObjectTable {
+  readonly #objects = new Map<string, ObjectView>();
+  /** By namespace. */
+  readonly #bytes = new Map<string, number>();
+  #lastVersion = 0;
+
+  get size(): number {
+    return this.#objects.size;
+  }
+
+  get(key: string): ObjectView | undefined {
+    return this.#objects.get(key);
+  }
+
+  all(): Iterable<ObjectView> {
+    return this.#objects.values();
+  }
+
+  /** In alphabetical order, after this key. */
+  matching(pattern: string, after = ''): ObjectView[] {
+    return [...this.#objects.values()]
+      .filter(({ key }) => key > after && matchesPattern(pattern, key))
+      .sort((a, b) => (a.key < b.key ? -1 : 1));
+  }
+
+  bytesIn(namespace: string): number {
+    return this.#bytes.get(namespace) ?? 0;
+  }
+
+  /** How many bytes these values would add. Of two values for one key, the larger counts. */
+  growthIn(namespace: string, values: readonly ObjectValue[]): number {
+    const sizes = new Map<string, number>();
+    for (const { bytes, key } of values)
+      if (namespaceOfKey(key) === namespace) sizes.set(key, Math.max(bytes, sizes.get(key) ?? 0));
+    return [...sizes].reduce((sum, [key, bytes]) => sum + bytes - (this.get(key)?.bytes ?? 0), 0);
+  }
+
+  set(
+    { bytes, key, sha256, sharedWith = this.get(key)?.sharedWith }: ObjectValue,
+    updatedAtMs: number,
+  ): void {
+    this.#lastVersion += 1;
+    this.#count(key, bytes);
+    const object = { key, sha256, bytes, version: this.#lastVersion, updatedAtMs };
+    this.#objects.set(key, sharedWith?.length ? { ...object, sharedWith } : object);
+  }
+
+  skipVersions(count: number): void {
+    this.#lastVersion += count;
+  }
+
+  delete(key: string): void {
+    this.#count(key, 0);
+    this.#objects.delete(key);
+  }
+
+  /** Call it before the object gets this size. */
+  #count(key: string, bytes: number): void {
+    const namespace = namespaceOfKey(key);
+    const all = this.bytesIn(namespace) + bytes - (this.get(key)?.bytes ?? 0);
+    if (all === 0) this.#bytes.delete(namespace);
+    else this.#bytes.set(namespace, all);
+  }
+
+  toJSON(): StoredObjects {
+    return { lastVersion: this.#lastVersion, objects: [...this.#objects.values()] };
+  }
+
+  restore(stored: StoredObjects | undefined): void {
+    this.#objects.clear();
+    this.#bytes.clear();
+    this.#lastVersion = stored?.lastVersion ?? 0;
+    for (const object of stored?.objects ?? []) {
+      this.#count(object.key, object.bytes);
+      this.#objects.set(object.key, object);
+    }
+  }
+}

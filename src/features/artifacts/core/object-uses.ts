@@ -1,0 +1,23 @@
+/** Which objects an instance or a task of a child may read and write (Z6 in ADR 0030). */
+
+import { ProgramObjects } from '../../../core/access/program-objects.ts';
+import { scopeOfInstance, scopeOfRun } from '../../../core/access/scopes.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+
+/** `id`: of the instance or of the attempt. Throws `not_found` if the child does not run it. */
+export function objectUsesOf(
+  { instances, services, tasks }: OrchestratorState,
+  child: string,
+  id: string,
+): ProgramObjects {
+  const instance = instances.get(id);
+  if (instance?.child === child) {
+    const spec = services.get(instance.service)?.specs.get(instance.generation);
+    if (spec) return new ProgramObjects(spec.objects, scopeOfInstance(id));
+  }
+  const leased = tasks.leases.of(child).parts.get(id);
+  if (leased)
+    return new ProgramObjects(tasks.workOf(leased.run).program.objects, scopeOfRun(leased.run.id));
+  throw new CodedError('not_found', `${id} on ${child}`);
+}

@@ -1,0 +1,24 @@
+/** The blobs that an orchestrator needs: Z3 in docs/adr/0030-artifacts.md. */
+import { type BlobReference, blobOf, contentsOf } from '../../../core/model/spec/artifact.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { resultsOfPlaces } from '../../tasks/core/parent-reports.ts';
+
+/** Those of its own artifacts and objects. Every replica holds them. */
+export function namedBlobs(state: OrchestratorState): readonly BlobReference[] {
+  return [
+    ...state.resourcesOf('Artifact').map(({ spec }) => contentsOf(spec as BlobReference)),
+    ...[...state.objects.all()].map(({ bytes, sha256 }) => ({ sha256, bytes, folder: false })),
+  ];
+}
+
+/** In addition those that its children may need again, also for instances of the parent. */
+export function* usedBlobs(state: OrchestratorState): Generator<BlobReference> {
+  yield* namedBlobs(state);
+  for (const { specs } of state.services.values())
+    for (const { blobs = [] } of specs.values()) yield* blobs;
+  for (const { program } of state.tasks.works()) yield* program.blobs ?? [];
+  // The parent has not fetched these output files yet.
+  for (const { isOfParent, parts } of state.tasks.runs.values())
+    if (isOfParent)
+      for (const { outputs = [] } of resultsOfPlaces(parts)) yield* outputs.map(blobOf);
+}

@@ -1,0 +1,85 @@
+/** The blobs in the data directory of a machine, and the artifacts that its instances get. */
+
+import { createHash } from 'node:crypto';
+import { join } from 'node:path';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import {
+  type BlobReference,
+  blobOf,
+  type FileBlob,
+  type InstanceBlob,
+} from '../../../core/model/spec/artifact.ts';
+import type { PlacedArtifact } from '../../../ports/runtime.ts';
+import type { ArtifactPlacer } from './artifact-loader.ts';
+import { BlobCache, type BlobCacheComponents } from './blob-cache.ts';
+import { FileBlobStore } from './blob-store/blob-store.ts';
+
+/** Of a parent, for its children. */
+export function childBlobPath({ bytes, sha256 }: BlobReference, from: number): string {
+  return `/v1/children/blobs/${sha256}?bytes=${bytes}&from=${from}`;
+}
+
+export class ArtifactFiles implements ArtifactPlacer {
+  readonly cache: BlobCache;
+  readonly #store: FileBlobStore;
+  readonly #placing = new Map<string, Promise<string>>();
+
+  /** `directory`: that of the machine. */
+  constructor(components: Omit<BlobCacheComponents, 'store'>, directory: string) {
+    this.#store = new FileBlobStore(join(directory, 'blobs'));
+    this.cache = new BlobCache({ ...components, store: this.#store });
+  }
+
+  async place(blobs: readonly InstanceBlob[]): Promise<readonly PlacedArtifact[]> {
+    const placed: PlacedArtifact[] = [];
+    for (const blob of blobs) placed.push({ path: blob.path, source: await this.#placeOnce(blob) });
+    return placed;
+  }
+
+  async keep(read: () => AsyncIterable<Uint8Array>): Promise<FileBlob> {
+    const hash = createHash('sha256');
+    let bytes = 0;
+    for await (const chunk of read()) {
+      hash.update(chunk);
+      bytes += chunk.length;
+      if (bytes > limits.blobBytes)
+        throw new CodedError('too_large', `more than ${limits.blobBytes} bytes`);
+    }
+    const file = { sha256: hash.digest('hex'), bytes };
+    await this.cache.keep(blobOf(file), read);
+    return file;
+  }
+
+  /** Fetches nothing: the parent, which wants it, would only ask this machine again. */
+  async read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
+    if (await this.cache.has(blob)) return this.cache.read(blob, from);
+    throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
+  }
+
+  fetch(blob: BlobReference): Promise<AsyncIterable<Uint8Array>> {
+    return this.cache.read(blob, 0);
+  }
+
+  /** Tasks arrive in batches, with the same artifacts. */
+  #placeOnce(blob: InstanceBlob): Promise<string> {
+    const key = `${blob.name}/${blob.sha256}/${blob.folder}`;
+    const placing =
+      this.#placing.get(key) ?? this.#place(blob).finally(() => this.#placing.delete(key));
+    this.#placing.set(key, placing);
+    return placing;
+  }
+
+  async #place(blob: InstanceBlob): Promise<string> {
+    const { folder: isFolder, name, sha256 } = blob;
+    try {
+      await this.cache.obtain(blob);
+      if (!isFolder) return this.#store.pathOf(sha256);
+      const makeRoom = (folders: number) => this.cache.makeRoom(folders * limits.blockBytes);
+      return await this.#store.linkFolder(sha256, await this.cache.filesOf(blob), makeRoom);
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error;
+      throw new CodedError('artifact_unavailable', `${name}: ${error.message}`, [], error);
+    }
+  }
+}

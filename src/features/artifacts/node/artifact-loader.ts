@@ -1,0 +1,101 @@
+/**
+ * Provides the artifacts of instances and tasks (ADR 0030). What fetches them is loaded when a node
+ * first needs one.
+ */
+
+import { CodedError } from '../../../core/model/errors.ts';
+import type { Assignment } from '../../../core/model/messages/messages.ts';
+import {
+  type BlobReference,
+  blobOf,
+  type FileBlob,
+  type InstanceBlob,
+} from '../../../core/model/spec/artifact.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { PlacedArtifact, StartRequest } from '../../../ports/runtime.ts';
+
+export interface ArtifactPlacer {
+  /** Fetches what is missing on this machine. Rejects with a `CodedError`. */
+  place(blobs: readonly InstanceBlob[]): Promise<readonly PlacedArtifact[]>;
+  /** Stores a file, which is read twice. Rejects with a `CodedError`. */
+  keep(read: () => AsyncIterable<Uint8Array>): Promise<FileBlob>;
+  /** The bytes of a stored file from this position on. */
+  read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
+  /** The bytes of any file, which may arrive only now. */
+  fetch(blob: BlobReference): Promise<AsyncIterable<Uint8Array>>;
+}
+
+/** `used`: what may not be removed. */
+export type OpenArtifacts = (used: () => Iterable<BlobReference>) => Promise<ArtifactPlacer>;
+
+/** An assignment, or what is left of it. */
+export interface ArtifactUser {
+  readonly spec: Pick<ServiceSpec, 'blobs'>;
+}
+
+export interface ArtifactUsers {
+  /** Of all instances and tasks of this node. */
+  readonly assignments: () => Iterable<ArtifactUser>;
+  /** The output files of ended tasks that the parent has not recorded. */
+  readonly outputs: () => Iterable<FileBlob>;
+}
+
+export class ArtifactLoader {
+  readonly #open: OpenArtifacts;
+  readonly #users: ArtifactUsers;
+  #placer: Promise<ArtifactPlacer> | null = null;
+  /** Ends the wait of an instance or a task. */
+  readonly #cancels = new Map<string, () => void>();
+
+  constructor(open: OpenArtifacts, users: ArtifactUsers) {
+    this.#open = open;
+    this.#users = users;
+  }
+
+  /** undefined: it has none. */
+  async place({ id, spec: { blobs } }: Assignment): Promise<StartRequest['artifacts']> {
+    if (blobs === undefined) return undefined;
+    const placed = this.#opened().then((placer) => placer.place(blobs));
+    const cancelled = new Promise<never>((_, reject) => {
+      const error = new CodedError('artifact_unavailable', 'the start was cancelled');
+      this.#cancels.set(id, () => reject(error));
+    });
+    try {
+      return await Promise.race([placed, cancelled]);
+    } finally {
+      this.#cancels.delete(id);
+    }
+  }
+
+  /**
+   * Instances and tasks that are not wanted any more do not wait for their artifacts. A transfer
+   * goes on, because others may need the file.
+   */
+  cancelUnless(isWanted: (id: string) => boolean): void {
+    for (const [id, cancel] of this.#cancels) if (!isWanted(id)) cancel();
+  }
+
+  /** For an output file of a task. */
+  async keep(read: () => AsyncIterable<Uint8Array>): Promise<FileBlob> {
+    return (await this.#opened()).keep(read);
+  }
+
+  async read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
+    return (await this.#opened()).read(blob, from);
+  }
+
+  /** For an object that a program reads. */
+  async fetch(blob: BlobReference): Promise<AsyncIterable<Uint8Array>> {
+    return (await this.#opened()).fetch(blob);
+  }
+
+  #opened(): Promise<ArtifactPlacer> {
+    this.#placer ??= this.#open(() => this.#used());
+    return this.#placer;
+  }
+
+  *#used(): Generator<BlobReference> {
+    for (const { spec } of this.#users.assignments()) yield* spec.blobs ?? [];
+    for (const output of this.#users.outputs()) yield blobOf(output);
+  }
+}

@@ -1,0 +1,84 @@
+import { createHash } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { VirtualClock } from '../../../adapters/memory/clock.ts';
+import { systemClock } from '../../../adapters/system-clock/clock.ts';
+import { Authority, makeAuthority } from '../../../adapters/tls/authority.ts';
+import { SecureServer } from '../../../adapters/tls/secure-server.ts';
+import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
+import { ChildStreams } from '../../../drivers/orchestrator/child-streams.ts';
+import { silentLogger } from '../../../ports/logger.ts';
+import { ReplicaEvents } from '../../../server/orchestrator/replica-events.ts';
+import { taskSpecSchema, workOf } from '../../tasks/core/task.ts';
+import { ArtifactService, type ArtifactServiceComponents } from './artifact-service.ts';
+
+let directory: string;
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'tendril-artifacts-'));
+});
+afterEach(() => rmSync(directory, { recursive: true }));
+
+function serviceWith(more: Partial<ArtifactServiceComponents>): ArtifactService {
+  const clock = systemClock;
+  const noParent = () => Promise.reject(new Error('there is no parent'));
+  const components = {
+    ...{ clock, events: new ReplicaEvents(), logger: silentLogger },
+    core: new TestOrchestrator().core,
+    streams: new ChildStreams({ clock, newId: () => 'a-stream', request: () => undefined }),
+    identity: { replica: { caPem: '', certificatePem: '', keyPem: '' } },
+    group: { membership: [], otherVoters: [], replicaNamed: () => null, dialUrl: () => '' },
+    driver: { parentConnected: false, outputsFetched: () => undefined },
+    parent: { url: null, download: noParent, request: noParent },
+  };
+  return new ArtifactService({ ...components, ...more }, 'r1', directory);
+}
+
+test('output files that a child reports before the start are fetched', async () => {
+  const site = new TestOrchestrator();
+  site.node('n1');
+  const spec = { runtime: 'process', command: ['true'], outputs: [{ path: 'o', object: 'o' }] };
+  const works = [workOf(taskSpecSchema.parse(spec))];
+  site.request({ type: 'submitRuns', runs: [{ id: 'a', name: 'a', work: 0 }], works });
+  const clock = new VirtualClock();
+  const events = new ReplicaEvents();
+  const asked = new Promise((resolve) => {
+    const request = (child: string): void => resolve(child);
+    const streams = new ChildStreams({ clock, newId: () => 's', request });
+    const service = serviceWith({ events, core: site.core, streams });
+    const outputs = [{ sha256: 'ab'.repeat(32), bytes: 3 }];
+    events.emit('outputsReported', 'n1', { id: 'a.0.1', outcome: 'succeeded', outputs });
+    service.stop();
+  });
+  expect(await asked).toBe('n1');
+  clock.advance(60_000); // it gives up, and closes the file
+});
+
+test('says that the disk of another voter is full', async () => {
+  const authority = new Authority(await makeAuthority(Date.now()));
+  const identity = await authority.makeServerIdentity(['127.0.0.1'], Date.now());
+  const voter = new SecureServer({
+    ...{ host: '127.0.0.1', port: 0, identity, turnedAway: () => undefined },
+    request: (_, response) => {
+      const error = { code: 'disk_full', message: 'The disk is full' };
+      response.writeHead(507).end(JSON.stringify({ error }));
+    },
+  });
+  await voter.open();
+  const url = `https://127.0.0.1:${voter.port}`;
+  const service = serviceWith({
+    identity: { replica: identity },
+    group: {
+      membership: [],
+      otherVoters: [{ id: 'r2', name: 'r2', url }],
+      replicaNamed: () => null,
+      dialUrl: (replica) => replica.url,
+    },
+  });
+  const sha256 = createHash('sha256').update('sum').digest('hex');
+  const blob = { sha256, bytes: 3, folder: false };
+  await service.receive(blob, 0, Buffer.from('sum'), { name: 'ann', maySkip: true });
+  expect(await service.copyToMajority('a', [blob])).toMatchObject({ code: 'disk_full' });
+  await voter.close();
+});

@@ -1,0 +1,306 @@
+/**
+ * The artifacts of an orchestrator's replica (ADR 0030). It takes them from clients, and passes
+ * them on to children and other replicas.
+ *
+ *  Z4. An acknowledged artifact is on the disks of a majority of the voters.
+ */
+import { createHash } from 'node:crypto';
+import { download } from '../../../adapters/tls/download.ts';
+import type { BlobService } from '../../../api/context.ts';
+import { Condition } from '../../../async/condition.ts';
+import { SerialQueue } from '../../../async/serial-queue.ts';
+import { keyAtParent, type ProgramObjects } from '../../../core/access/program-objects.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { tolerant } from '../../../core/model/compatibility.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { type ChildPeer, isMember } from '../../../core/model/messages/membership.ts';
+import { type ObjectView, objectViewSchema } from '../../../core/model/object.ts';
+import type { RequestRefusal } from '../../../core/model/requests.ts';
+import {
+  type BlobReference,
+  blobOf,
+  diskBytesOfFolder,
+  type FolderFile,
+} from '../../../core/model/spec/artifact.ts';
+import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+import { quorumOf } from '../../../core/raft/membership.ts';
+import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import { type ChildDialer, dialChild } from '../../../server/orchestrator/dial-child.ts';
+import type { ParentConnection } from '../../../server/orchestrator/parent-connection.ts';
+import type { ReplicaEvents } from '../../../server/orchestrator/replica-events.ts';
+import type { ReplicatedGroup } from '../../../server/replica/replicated-group.ts';
+import type { Subsystem } from '../../../server/subsystem.ts';
+import { OutputFetcher } from '../../tasks/node/output-fetcher.ts';
+import { objectUsesOf } from '../core/object-uses.ts';
+import { namedBlobs, usedBlobs } from '../core/used-blobs.ts';
+import { ArtifactFiles, childBlobPath } from './artifact-files.ts';
+import type { ArtifactPlacer } from './artifact-loader.ts';
+import type { BlobSource } from './blob-cache.ts';
+import { readChildBlob } from './child-blob.ts';
+import { ChildReads } from './child-reads.ts';
+import { COPIES_TIMEOUT_MS, copyBlobs } from './copy-blobs.ts';
+
+/** After a change of the log, or a failure, the replica looks for blobs that it lacks. */
+const CHECK_DELAY_MS = 1_000;
+const RETRY_MS = 10_000;
+
+export interface ArtifactServiceComponents extends ChildDialer {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly core: Pick<Orchestrator, 'state' | 'viaOf'>;
+  readonly group: Pick<ReplicatedGroup, 'dialUrl' | 'membership' | 'otherVoters' | 'replicaNamed'>;
+  readonly events: ReplicaEvents;
+  readonly driver: Pick<OrchestratorDriver, 'parentConnected' | 'outputsFetched'>;
+  readonly parent: Pick<ParentConnection, 'download' | 'request' | 'url'>;
+}
+
+interface BlobOffer {
+  readonly child: string;
+  readonly sha256: string;
+  /** Whether the child has sent all bytes, and they have this hash. */
+  isProven: boolean;
+}
+
+export class ArtifactService implements Subsystem, BlobService {
+  readonly childReads: ChildReads;
+  readonly #components: ArtifactServiceComponents;
+  /** The id of this replica. */
+  readonly #id: string;
+  readonly #files: ArtifactFiles;
+  readonly #outputs: OutputFetcher;
+  /** Blobs that children have for objects which their instances set. */
+  readonly #offers = new Set<BlobOffer>();
+  readonly #dial = (child: string) => dialChild(this.#components, child);
+  /** What the node in this process uses. */
+  #usedHere: () => Iterable<BlobReference> = () => [];
+  /** The artifacts that this replica holds, by `keyOf`. */
+  readonly #held = new Set<string>();
+  readonly #checks = new SerialQueue();
+  /** The last copies of objects that clients of this cluster have read. */
+  readonly #parentObjects = new Map<string, ObjectView>();
+  #cancelCheck: (() => void) | null = null;
+  #isStopped = false;
+
+  /** `directory`: that of the machine. */
+  constructor(components: ArtifactServiceComponents, id: string, directory: string) {
+    const { clock, core, events } = components;
+    this.#components = components;
+    this.#id = id;
+    this.#outputs = new OutputFetcher({ ...components, dial: this.#dial, artifacts: this });
+    // A child can report before `start`, and does not repeat it.
+    events.on('outputsReported', (child, report) => void this.#outputs.fetch(child, report));
+    const used = () => [...usedBlobs(core.state), ...this.#usedHere()];
+    this.#files = new ArtifactFiles(
+      { clock, used, sources: (blob) => this.#sourcesOf(blob) },
+      directory,
+    );
+    const filesOf = async (folder: BlobReference) => {
+      await this.obtain(blobOf(folder)); // only the list
+      return this.filesOf(folder);
+    };
+    this.childReads = new ChildReads({ core, filesOf, parentObjects: this.#parentObjects });
+  }
+
+  start(): void {
+    const { events } = this.#components;
+    events.on('stateChanged', () => this.#checkAfter(CHECK_DELAY_MS));
+    this.#checkAfter(CHECK_DELAY_MS);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#outputs.stop();
+    this.#cancelCheck?.();
+  }
+
+  /** For the node in this process. */
+  placerFor(used: () => Iterable<BlobReference>): ArtifactPlacer {
+    this.#usedHere = used;
+    return this.#files;
+  }
+
+  checkChild(peer: ChildPeer): void {
+    const child = this.#components.core.state.children.get(peer.name);
+    if (!isMember(child?.record, peer)) throw new CodedError('not_a_member', peer.name);
+  }
+
+  receive(...piece: Parameters<BlobService['receive']>): Promise<number> {
+    return this.#files.cache.receive(...piece);
+  }
+
+  read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
+    return this.#files.cache.read(blob, from);
+  }
+
+  filesOf(folder: BlobReference): Promise<readonly FolderFile[]> {
+    return this.#files.cache.filesOf(folder);
+  }
+
+  readOwn(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
+    return this.#files.read(blob, from);
+  }
+
+  async parentObject(key: string): Promise<ObjectView | null> {
+    const { clock, driver, parent } = this.#components;
+    const above = keyAtParent(key);
+    if (above === null) return null;
+    if (!driver.parentConnected) return this.#parentObjects.get(key) ?? null;
+    try {
+      const answer = await parent.request(
+        'GET',
+        `/v1/children/objects/${encodeURIComponent(above)}`,
+      );
+      const object = { ...tolerant(objectViewSchema).parse(answer), key, readAtMs: clock.nowMs() };
+      if (this.#parentObjects.size >= limits.objects) this.#parentObjects.clear();
+      this.#parentObjects.set(key, object);
+      return object;
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error;
+      if (error.code !== 'not_found') return this.#parentObjects.get(key) ?? null;
+      this.#parentObjects.delete(key);
+      return null;
+    }
+  }
+
+  obtain(blob: BlobReference): Promise<void> {
+    return this.#files.cache.obtain(blob);
+  }
+
+  async obtainFrom(child: string, blob: BlobReference): Promise<void> {
+    const offer: BlobOffer = { child, sha256: blob.sha256, isProven: false };
+    this.#offers.add(offer);
+    try {
+      await this.obtain(blob);
+    } finally {
+      this.#offers.delete(offer);
+    }
+    // The blob may have come from elsewhere. By naming any hash, the child could then read it as
+    // its own object (CA1). The node of a replica has all blobs anyway.
+    const isReplica = this.#components.group.membership.some(({ name }) => name === child);
+    if (offer.isProven || isReplica || (await this.childReads.mayRead(child, blob.sha256))) return;
+    let bytes = 0;
+    for await (const chunk of await this.#readOffer(offer, blob, 0)) {
+      bytes += chunk.length;
+      if (bytes > blob.bytes) break;
+    }
+    if (!offer.isProven) throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
+  }
+
+  async #readOffer(
+    offer: BlobOffer,
+    blob: BlobReference,
+    from: number,
+  ): Promise<AsyncIterable<Uint8Array>> {
+    const components = { clock: this.#components.clock, dial: this.#dial };
+    return proving(offer, await readChildBlob(components, offer.child, blob, from));
+  }
+
+  objectUsesOf(child: string, id: string): ProgramObjects {
+    return objectUsesOf(this.#components.core.state, child, id);
+  }
+
+  async sizeOf(folder: BlobReference): Promise<number> {
+    return folder.bytes + diskBytesOfFolder(await this.#files.cache.filesOf(folder));
+  }
+
+  /**
+   * Lets other voters copy these contents. Returns null when a majority has them on disk, and else
+   * why they cannot be acknowledged yet (Z4).
+   */
+  async copyToMajority(
+    name: string,
+    blobs: readonly BlobReference[],
+  ): Promise<RequestRefusal | null> {
+    const { clock, group, identity } = this.#components;
+    const { cache } = this.#files;
+    // Quotas count the size in the reference, and nodes fetch that many bytes.
+    for (const blob of blobs)
+      if (!(await cache.has(blob)) || (await cache.hasWrongSize(blob)))
+        return { code: 'artifact_missing', what: name, details: [] };
+    const voters = group.otherVoters;
+    const needed = quorumOf(voters.length + 1) - 1;
+    let copies = 0;
+    const failures: unknown[] = [];
+    const changed = new Condition();
+    for (const voter of voters)
+      void copyBlobs(group.dialUrl(voter), blobs, identity.replica)
+        .then(
+          () => (copies += 1),
+          (error: unknown) => failures.push(error),
+        )
+        .then(() => changed.notifyAll());
+    const isOver = () => copies >= needed || copies + failures.length === voters.length;
+    await changed.waitUntil(clock, COPIES_TIMEOUT_MS, isOver);
+    if (copies >= needed) return null;
+    const what = `${name} is on ${copies + 1} of ${voters.length + 1} voters`;
+    const isFull = failures.some((one) => one instanceof CodedError && one.code === 'disk_full');
+    return { code: isFull ? 'disk_full' : 'unavailable', what, details: [] };
+  }
+
+  /** The other replicas, and then the parent: so a site gets one copy. */
+  #sourcesOf(wanted: BlobReference): readonly BlobSource[] {
+    const { group, identity, parent } = this.#components;
+    const trust = identity.replica;
+    const replicas = group.membership.filter(({ id }) => id !== this.#id);
+    const others: BlobSource[] = replicas.map((replica) => ({
+      read: ({ bytes, sha256 }, from) => {
+        const path = `/v1/replicas/blobs/${sha256}?bytes=${bytes}&from=${from}`;
+        return download({ url: group.dialUrl(replica), path, trust });
+      },
+    }));
+    const offers = [...this.#offers].filter(({ sha256 }) => sha256 === wanted.sha256);
+    const children: BlobSource[] = offers.map((offer) => ({
+      read: (blob, from) => this.#readOffer(offer, blob, from),
+    }));
+    const sources = [...this.#outputs.sourcesOf(wanted), ...children, ...others];
+    if (parent.url !== null)
+      sources.push({ read: (blob, from) => parent.download(childBlobPath(blob, from)) });
+    return sources;
+  }
+
+  #checkAfter(delayMs: number): void {
+    if (this.#isStopped) return;
+    this.#cancelCheck ??= this.#components.clock.startTimer(delayMs, () => {
+      this.#cancelCheck = null;
+      void this.#checks.run(() => this.#check());
+    });
+  }
+
+  /** Every replica holds what the log names, also one that was away or does not vote. */
+  async #check(): Promise<void> {
+    const { core, logger } = this.#components;
+    let problem: unknown = null;
+    const named = namedBlobs(core.state);
+    // One team may name as a file what another names as a folder.
+    const keyOf = ({ folder, sha256 }: BlobReference) => `${sha256} ${folder}`;
+    const keys = new Set(named.map(keyOf));
+    for (const key of this.#held) if (!keys.has(key)) this.#held.delete(key);
+    for (const blob of named) {
+      if (this.#held.has(keyOf(blob))) continue;
+      try {
+        await this.obtain(blob);
+        this.#held.add(keyOf(blob));
+      } catch (error) {
+        problem = error;
+      }
+    }
+    if (problem === null) return;
+    logger.warn({ problem: String(problem) }, 'artifacts are missing here; trying again');
+    this.#checkAfter(RETRY_MS);
+  }
+}
+
+/** Passes the chunks on, and notes in the offer whether they were the whole blob. */
+async function* proving(
+  offer: BlobOffer,
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  const hash = createHash('sha256');
+  for await (const chunk of chunks) {
+    hash.update(chunk);
+    yield chunk;
+  }
+  offer.isProven ||= hash.digest('hex') === offer.sha256;
+}

@@ -1,0 +1,317 @@
+/**
+ * The blobs of a machine (ADR 0030): receives them from clients, fetches missing ones from other
+ * machines, passes them on while they arrive, and removes unused ones.
+ *
+ *  Z3. A blob that the log names or an assigned instance uses is never removed.
+ *  Z8. Each sender and each claimed size has a draft of its own. So false bytes or a false size
+ *      spoil no other transfer, and a sender cannot tell whether the blob is stored (ADR 0051).
+ */
+import { KeyedQueue } from '../../../async/keyed-queue.ts';
+import { SerialQueue } from '../../../async/serial-queue.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import {
+  type BlobReference,
+  type BlobSender,
+  blobOf,
+  diskBytesOf,
+  type FolderFile,
+  readFolder,
+} from '../../../core/model/spec/artifact.ts';
+import { sha256 as hashOf } from '../../../drivers/sha256.ts';
+import type { BlobDraft, BlobStore } from '../../../ports/blob-store.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { makeRoom, type SpaceLimits, type StoredBlob } from '../core/eviction.ts';
+import { BlobFetch } from './blob-fetch.ts';
+
+/** Another machine that may have a blob. */
+export interface BlobSource {
+  /** Its bytes from this position on. Rejects with a `CodedError`, as does the iteration. */
+  read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
+}
+
+export interface BlobCacheComponents {
+  readonly clock: Clock;
+  readonly store: BlobStore;
+  /** Where a missing blob may be, the nearest first. */
+  readonly sources: (blob: BlobReference) => readonly BlobSource[];
+  /** What may not be removed (Z3). */
+  readonly used: () => Iterable<BlobReference>;
+}
+
+/** The store is searched for unused blobs when this part of the cache has been written. */
+const CHECKED_SHARE = 1 / 8;
+
+/** The sender of what this machine fetches or stores itself. No user has this name. */
+const MACHINE: BlobSender = { name: '', maySkip: true };
+
+type CacheLimits = SpaceLimits & { readonly blockBytes: number };
+
+export class BlobCache {
+  readonly #components: BlobCacheComponents;
+  readonly #limits: CacheLimits;
+  /** By the name of their draft. */
+  readonly #fetches = new Map<string, BlobFetch>();
+  /** A draft is open only once. */
+  readonly #drafts = new KeyedQueue();
+  /** How much each open draft still needs, by its name. */
+  readonly #openDrafts = new Map<string, () => number>();
+  /** Two drafts must not get the same free space. */
+  readonly #spaceChecks = new SerialQueue();
+  #uncheckedBytes = Number.POSITIVE_INFINITY;
+
+  constructor(components: BlobCacheComponents, spaceLimits: CacheLimits = limits) {
+    this.#components = components;
+    this.#limits = spaceLimits;
+  }
+
+  /** Whether the blob is complete here. For a folder, all of its files have to be. */
+  async has(blob: BlobReference): Promise<boolean> {
+    const { store } = this.#components;
+    if (!(await store.has(blob.sha256))) return false;
+    if (!blob.folder) return true;
+    for (const { sha256 } of await this.filesOf(blob)) if (!(await store.has(sha256))) return false;
+    return true;
+  }
+
+  /** Whether a blob that is here, or one of its files, has another size than its reference says. */
+  async hasWrongSize(blob: BlobReference): Promise<boolean> {
+    for (const { bytes, sha256 } of [blob, ...(blob.folder ? await this.filesOf(blob) : [])]) {
+      let end = Math.max(0, bytes - 1);
+      for await (const rest of this.#components.store.read(sha256, end)) {
+        end += rest.length;
+        if (end > bytes) break;
+      }
+      if (end !== bytes) return true;
+    }
+    return false;
+  }
+
+  /**
+   * Takes the next piece from a client. A piece that does not begin where the last one ended is
+   * ignored. Returns how much of the blob this sender has sent.
+   */
+  async receive(
+    blob: BlobReference,
+    from: number,
+    piece: Uint8Array,
+    sender: BlobSender,
+  ): Promise<number> {
+    const received = await this.#withDraft(blob, sender, async (draft) => {
+      if (from === draft.bytes && piece.length > 0) await write(draft, piece, blob);
+      if (draft.bytes === blob.bytes) await draft.complete();
+      return draft.bytes;
+    });
+    return received ?? blob.bytes;
+  }
+
+  /** Stores a file of this machine. */
+  async keep(blob: BlobReference, read: () => AsyncIterable<Uint8Array>): Promise<void> {
+    await this.#withDraft(blob, MACHINE, async (draft) => {
+      let position = 0;
+      for await (const chunk of read()) {
+        // An earlier copy may have been interrupted by a restart.
+        const rest = chunk.subarray(Math.max(0, draft.bytes - position));
+        position += chunk.length;
+        if (rest.length > 0) await write(draft, rest, blob);
+      }
+      await draft.complete();
+    });
+  }
+
+  /** Resolves when the blob is here; for a folder, all of its files too. */
+  async obtain(blob: BlobReference): Promise<void> {
+    await this.#obtain(blob);
+    if (!blob.folder) return;
+    const files = [...(await this.filesOf(blob))];
+    const fetchNext = async (): Promise<void> => {
+      for (let file = files.pop(); file; file = files.pop()) await this.#obtain(blobOf(file));
+    };
+    await Promise.all(Array.from({ length: limits.blobFetches }, fetchNext));
+  }
+
+  /** Its bytes from this position on, also while it is still being fetched. */
+  async read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
+    const fetch = await this.#fetch(blob);
+    if (from < blob.bytes) await fetch?.untilBeyond(from);
+    return this.#follow(blob, from, fetch);
+  }
+
+  /** The files of a folder whose list is here. */
+  async filesOf({ bytes, sha256 }: BlobReference): Promise<readonly FolderFile[]> {
+    if (bytes > limits.artifactListBytes)
+      throw new CodedError('too_large', `the list of files has ${bytes} bytes`);
+    const chunks: Uint8Array[] = [];
+    let readBytes = 0;
+    for await (const chunk of this.#components.store.read(sha256, 0)) {
+      readBytes += chunk.length;
+      if (readBytes > bytes)
+        throw new CodedError('artifact_damaged', `its list of files has more than ${bytes} bytes`);
+      chunks.push(chunk);
+    }
+    return readFolder(Buffer.concat(chunks).toString());
+  }
+
+  /** For what is written beside the blobs. Rejects with `disk_full`. */
+  makeRoom(bytes: number): Promise<void> {
+    return this.#spaceChecks.run(() => this.#makeRoom(bytes, 0));
+  }
+
+  async #obtain(blob: BlobReference): Promise<void> {
+    await (await this.#fetch(blob))?.ended;
+  }
+
+  /** Null: it is here. */
+  async #fetch(blob: BlobReference): Promise<BlobFetch | null> {
+    const { clock, store } = this.#components;
+    const { sha256 } = blob;
+    if (await store.has(sha256)) return null;
+    const name = draftName(blob, MACHINE);
+    const present = this.#fetches.get(name);
+    if (present) return present;
+    const fetch = new BlobFetch(clock, async (received) => {
+      try {
+        await this.#withDraft(blob, MACHINE, (draft) => this.#fill(blob, draft, received));
+      } finally {
+        this.#fetches.delete(name);
+      }
+    });
+    this.#fetches.set(name, fetch);
+    return fetch;
+  }
+
+  /** Begins again with the first source as long as there is progress. */
+  async #fill(
+    blob: BlobReference,
+    draft: BlobDraft,
+    received: (bytes: number) => void,
+  ): Promise<void> {
+    received(draft.bytes);
+    const missing = new CodedError('artifact_missing', `blob ${blob.sha256}`);
+    let failure = missing;
+    for (let before = -1; draft.bytes < blob.bytes; ) {
+      if (draft.bytes === before) throw failure;
+      before = draft.bytes;
+      failure = missing;
+      for (const source of this.#components.sources(blob)) {
+        try {
+          for await (const chunk of await source.read(blob, draft.bytes)) {
+            await write(draft, chunk, blob);
+            received(draft.bytes);
+          }
+        } catch (error) {
+          if (!(error instanceof CodedError) || error.code === 'disk_full') throw error;
+          // A machine that did not answer may have the blob, whatever the others say.
+          if (failure.code === 'artifact_missing') failure = error;
+        }
+        if (draft.bytes === blob.bytes) break;
+      }
+    }
+    await draft.complete();
+  }
+
+  async *#follow(
+    blob: BlobReference,
+    from: number,
+    fetch: BlobFetch | null,
+  ): AsyncGenerator<Uint8Array> {
+    const { bytes, sha256 } = blob;
+    const draft = draftName(blob, MACHINE);
+    for (let at = from; at < bytes; ) {
+      await fetch?.untilBeyond(at);
+      const before = at;
+      for await (const chunk of this.#components.store.read(sha256, at, draft)) {
+        at += chunk.length;
+        yield chunk;
+      }
+      if (at === before) throw new CodedError('artifact_damaged', `blob ${sha256} is too short`);
+    }
+  }
+
+  /** Null: the blob is complete, and the sender may know that. */
+  #withDraft<T>(
+    blob: BlobReference,
+    sender: BlobSender,
+    action: (draft: BlobDraft) => Promise<T>,
+  ): Promise<T | null> {
+    const { store } = this.#components;
+    const { bytes, sha256 } = blob;
+    const name = draftName(blob, sender);
+    return this.#drafts.run(name, async () => {
+      if (sender.maySkip && (await store.has(sha256))) return null;
+      const draft = await store.draft(sha256, name);
+      this.#openDrafts.set(name, () => 0);
+      try {
+        await this.#spaceChecks.run(async () => {
+          await this.#makeRoom(diskBytesOf(bytes, this.#limits.blockBytes), draft.bytes);
+          this.#openDrafts.set(name, () => bytes - draft.bytes);
+        });
+        return await action(draft);
+      } finally {
+        this.#openDrafts.delete(name);
+        await draft.close();
+        if (draft.bytes === 0) await store.remove(sha256, name); // anyone can name any hash
+      }
+    });
+  }
+
+  /** `storedBytes`: how much of the blob is here. */
+  async #makeRoom(blobBytes: number, storedBytes: number): Promise<void> {
+    const { clock, store } = this.#components;
+    const { blobCacheBytes, diskReserveBytes } = this.#limits;
+    const freeBytes = await store.freeBytes();
+    const restBytes = blobBytes - storedBytes;
+    let neededBytes = restBytes;
+    for (const restOf of this.#openDrafts.values()) neededBytes += restOf();
+    if (storedBytes === 0) this.#uncheckedBytes += blobBytes;
+    const isRoomy = freeBytes >= neededBytes + diskReserveBytes;
+    if (isRoomy && this.#uncheckedBytes < blobCacheBytes * CHECKED_SHARE) return;
+    this.#uncheckedBytes = restBytes;
+    const used = await this.#usedHashes();
+    const isUsed = ({ draft, hash }: StoredBlob) =>
+      draft === undefined ? used.has(hash) : this.#openDrafts.has(draft);
+    const stored = (await store.list()).map((blob) => ({
+      ...blob,
+      bytes: diskBytesOf(blob.bytes, this.#limits.blockBytes),
+    }));
+    const space = { freeBytes, isUsed, nowMs: clock.nowMs(), stored };
+    const removed = makeRoom(neededBytes, space, this.#limits);
+    if (removed === null)
+      throw new CodedError('disk_full', `${restBytes} bytes of an artifact do not fit`);
+    for (const { draft, hash } of removed) await store.remove(hash, draft);
+  }
+
+  async #usedHashes(): Promise<ReadonlySet<string>> {
+    const hashes = new Set<string>();
+    // One team may name as a file what another names as a folder.
+    const folders = new Map<string, BlobReference>();
+    for (const blob of this.#components.used()) {
+      hashes.add(blob.sha256);
+      if (blob.folder) folders.set(`${blob.sha256} ${blob.bytes}`, blob);
+    }
+    for (const folder of folders.values()) {
+      if (!(await this.#components.store.has(folder.sha256))) continue;
+      for (const { sha256 } of await this.filesOf(folder).catch(noFilesIfInvalid))
+        hashes.add(sha256);
+    }
+    return hashes;
+  }
+}
+
+/** Z8. */
+function draftName({ bytes, sha256 }: BlobReference, sender: BlobSender): string {
+  return hashOf(`${sha256} ${bytes} ${sender.name}`).slice(0, 32);
+}
+
+/** An invalid list fails the instances that use it, and must not fail other transfers. */
+function noFilesIfInvalid(error: unknown): readonly FolderFile[] {
+  if (error instanceof CodedError && ['artifact_damaged', 'too_large'].includes(error.code))
+    return [];
+  throw error;
+}
+
+async function write(draft: BlobDraft, piece: Uint8Array, blob: BlobReference): Promise<void> {
+  if (draft.bytes + piece.length > blob.bytes)
+    throw new CodedError('artifact_damaged', `blob ${blob.sha256} is longer than ${blob.bytes}`);
+  await draft.write(piece);
+}

@@ -1,0 +1,246 @@
+/**
+ * Blobs as files in a folder. `HASH` is a complete one, `HASH.part.NAME` a draft, and
+ * `HASH.folder` has links to the files of a folder, for containers. The modification time of a file
+ * is that of its last use.
+ *
+ * Instances have links to these files, so all users may read and execute them, and none may write.
+ * But only tendril can enter the folder.
+ */
+import { createHash } from 'node:crypto';
+import { createReadStream, existsSync } from 'node:fs';
+import {
+  chmod,
+  type FileHandle,
+  mkdir,
+  open,
+  readdir,
+  rename,
+  rm,
+  stat,
+  statfs,
+} from 'node:fs/promises';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { KeyedQueue } from '../../../../async/keyed-queue.ts';
+import { SerialQueue } from '../../../../async/serial-queue.ts';
+import { freeBytesOf } from '../../../../core/base/free-space.ts';
+import { limits } from '../../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../../core/model/errors.ts';
+import { type FolderFile, subfoldersOf } from '../../../../core/model/spec/artifact.ts';
+import { linkOrCopy } from '../../../../formats/link-or-copy.ts';
+import type { BlobDraft, BlobStore } from '../../../../ports/blob-store.ts';
+import type { StoredBlob } from '../../core/eviction.ts';
+import { codedBlobError, isMissing } from './blob-errors.ts';
+
+const READ_BYTES = 256 * 1024;
+/** One record of TLS. */
+const READ_BYTES_MIN = 16 * 1024;
+const COMPLETE_MODE = 0o555;
+const WHOLE = { force: true, recursive: true };
+
+export class FileBlobStore implements BlobStore {
+  /** Readers take turns, so that the log and the heartbeats do not wait for a thousand of them. */
+  readonly #reads = new SerialQueue();
+  #readers = 0;
+  /** Artifacts of several teams can have the same list of files. */
+  readonly #folders = new KeyedQueue();
+  readonly #directory: string;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** Of a complete blob. */
+  pathOf(hash: string): string {
+    return join(this.#directory, hash);
+  }
+
+  async list(): Promise<readonly StoredBlob[]> {
+    const found: StoredBlob[] = [];
+    for (const name of await readdir(this.#directory).catch(() => [])) {
+      const [hash = '', kind = '', draft = ''] = name.split('.');
+      if (kind === 'folder') continue;
+      const file = await stat(join(this.#directory, name)).catch(() => null);
+      if (file)
+        found.push({
+          hash,
+          ...(kind === 'part' && { draft }),
+          bytes: file.size,
+          usedMs: file.mtimeMs,
+        });
+    }
+    return found;
+  }
+
+  async freeBytes(): Promise<number> {
+    await this.#makeDirectory();
+    return freeBytesOf(await statfs(this.#directory));
+  }
+
+  async has(hash: string): Promise<boolean> {
+    try {
+      const file = await open(this.pathOf(hash), 'r');
+      const now = new Date();
+      await file.utimes(now, now).finally(() => file.close());
+      return true;
+    } catch (error) {
+      if (isMissing(error)) return false;
+      throw codedBlobError(error);
+    }
+  }
+
+  async draft(hash: string, name: string): Promise<BlobDraft> {
+    await this.#makeDirectory();
+    const path = this.#partOf(hash, name);
+    try {
+      const file = await open(path, 'a', 0o600);
+      return new FileDraft(file, (await file.stat()).size, () => this.#complete(hash, path, file));
+    } catch (error) {
+      throw codedBlobError(error);
+    }
+  }
+
+  async *read(hash: string, from: number, draft?: string): AsyncGenerator<Uint8Array> {
+    const file = await this.#open(hash, draft);
+    this.#readers += 1;
+    try {
+      for (let at = from; ; ) {
+        const { buffer, bytesRead } = await this.#reads.run(() => {
+          const share = Math.floor(limits.blobReadBytes / this.#readers);
+          const bytes = Math.max(READ_BYTES_MIN, Math.min(share, READ_BYTES));
+          return file.read(Buffer.allocUnsafe(bytes), 0, bytes, at);
+        });
+        if (bytesRead === 0) return;
+        at += bytesRead;
+        yield buffer.subarray(0, bytesRead);
+      }
+    } catch (error) {
+      throw codedBlobError(error);
+    } finally {
+      this.#readers -= 1;
+      await file.close();
+    }
+  }
+
+  /**
+   * A folder with links to these files, which are here. Returns its path. `makeRoom` is awaited
+   * with the number of its subfolders before they are created.
+   */
+  linkFolder(
+    hash: string,
+    files: readonly FolderFile[],
+    makeRoom: (folders: number) => Promise<void>,
+  ): Promise<string> {
+    const folder = `${this.pathOf(hash)}.folder`;
+    return this.#folders.run(hash, async () => {
+      if (existsSync(folder)) return folder;
+      const draft = `${folder}.new`;
+      const subfolders = subfoldersOf(files);
+      try {
+        await rm(draft, WHOLE);
+        if (subfolders.size > 0) await makeRoom(subfolders.size);
+        for (const path of ['', ...subfolders]) await makeReadable(join(draft, path));
+        for (const { path, sha256 } of files)
+          await linkOrCopy(this.pathOf(sha256), join(draft, path));
+        await rename(draft, folder);
+        return folder;
+      } catch (error) {
+        await rm(draft, WHOLE).catch(() => undefined);
+        throw codedBlobError(error);
+      }
+    });
+  }
+
+  async remove(hash: string, draft?: string): Promise<void> {
+    if (draft !== undefined) return rm(this.#partOf(hash, draft), WHOLE);
+    // The blob goes last: `list` does not show a folder without it.
+    for (const end of ['.folder.new', '.folder', '']) await rm(this.pathOf(hash) + end, WHOLE);
+  }
+
+  #partOf(hash: string, draft: string): string {
+    return `${this.pathOf(hash)}.part.${draft}`;
+  }
+
+  async #makeDirectory(): Promise<void> {
+    try {
+      await mkdir(this.#directory, { recursive: true, mode: 0o700 });
+    } catch (error) {
+      throw codedBlobError(error);
+    }
+  }
+
+  /** It may become complete between the two attempts. */
+  async #open(hash: string, draft: string | undefined): Promise<FileHandle> {
+    const complete = this.pathOf(hash);
+    const paths =
+      draft === undefined ? [complete] : [complete, this.#partOf(hash, draft), complete];
+    for (const path of paths)
+      try {
+        return await open(path, 'r');
+      } catch (error) {
+        if (!isMissing(error)) throw codedBlobError(error);
+      }
+    throw new CodedError('not_found', `blob ${hash}`);
+  }
+
+  /** Syncs the content, then renames the file, then syncs the folder (Z1). */
+  async #complete(hash: string, part: string, file: FileHandle): Promise<void> {
+    const sum = createHash('sha256');
+    await pipeline(createReadStream(part, { highWaterMark: READ_BYTES }), sum);
+    const found = sum.digest('hex');
+    if (found !== hash) {
+      await rm(part);
+      throw new CodedError('artifact_damaged', `expected the hash ${hash}, found ${found}`);
+    }
+    await file.chmod(COMPLETE_MODE);
+    await file.sync();
+    // Instances have links to the stored file, so a replacement would take the space twice.
+    if (await this.has(hash)) await rm(part);
+    else await rename(part, this.pathOf(hash));
+    const directory = await open(this.#directory, 'r');
+    await directory.sync().finally(() => directory.close());
+  }
+}
+
+/** Containers can have other users, whatever the file mode creation mask of tendril is. */
+async function makeReadable(folder: string): Promise<void> {
+  await mkdir(folder);
+  await chmod(folder, 0o755);
+}
+
+class FileDraft implements BlobDraft {
+  readonly #file: FileHandle;
+  readonly #complete: () => Promise<void>;
+  #bytes: number;
+
+  constructor(file: FileHandle, bytes: number, complete: () => Promise<void>) {
+    this.#file = file;
+    this.#bytes = bytes;
+    this.#complete = complete;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  async write(bytes: Uint8Array): Promise<void> {
+    try {
+      await this.#file.appendFile(bytes);
+      this.#bytes += bytes.length;
+    } catch (error) {
+      throw codedBlobError(error);
+    }
+  }
+
+  async complete(): Promise<void> {
+    try {
+      await this.#complete();
+    } catch (error) {
+      throw codedBlobError(error);
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#file.close();
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * Decides which blobs a child may download (CA1). Knowing a hash is not enough: hashes appear in
+ * old assignments, and anyone can compute the hash of a guessed file.
+ */
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { ObjectView } from '../../../core/model/object.ts';
+import type { BlobReference, FolderFile } from '../../../core/model/spec/artifact.ts';
+import { assignedBlobs, mayReadObject } from '../../../core/orchestrator/children/child-access.ts';
+import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+
+/** A child requests the files of a folder one by one, and a list can have thousands of them. */
+const CACHED_FOLDERS = 8;
+
+export interface ChildReadsComponents {
+  readonly core: Pick<Orchestrator, 'state'>;
+  /** The last copies of the parent's objects, by key. */
+  readonly parentObjects: ReadonlyMap<string, ObjectView>;
+  /** Rejects with a `CodedError` if the list cannot be fetched. */
+  readonly filesOf: (folder: BlobReference) => Promise<readonly FolderFile[]>;
+}
+
+/** Grants are kept in memory at one replica. A child that is refused tries the other replicas. */
+export class ChildReads {
+  readonly #components: ChildReadsComponents;
+  /** By `#grantOf`, oldest first: the key of an object, or null for an upgrade package. */
+  readonly #grants = new Map<string, string | null>();
+  /** The hashes of the files, by the hash of their folder, oldest first. */
+  readonly #folders = new Map<string, ReadonlySet<string>>();
+
+  constructor(components: ChildReadsComponents) {
+    this.#components = components;
+  }
+
+  /**
+   * Whether the child may read the object. If so, it can still download these contents after the
+   * object has changed, for as long as it may read the object.
+   */
+  allowObject(child: string, object: ObjectView): boolean {
+    if (!mayReadObject(this.#components.core.state, child, object)) return false;
+    remember(this.#grants, this.#grantOf(child, object.sha256), object.key, limits.knownBlobs);
+    return true;
+  }
+
+  /** An upgrade order for the child, or for a node below it, names this package. */
+  allowPackage(child: string, sha256: string): void {
+    remember(this.#grants, this.#grantOf(child, sha256), null, limits.knownBlobs);
+  }
+
+  async mayRead(child: string, sha256: string): Promise<boolean> {
+    const key = this.#grants.get(this.#grantOf(child, sha256));
+    if (key === null) return true;
+    const blobs = assignedBlobs(this.#components.core.state, child);
+    if (blobs.some((blob) => blob.sha256 === sha256)) return true;
+    const folders = blobs.filter(({ folder }) => folder);
+    if (folders.some((folder) => this.#folders.get(folder.sha256)?.has(sha256))) return true;
+    if (this.#isOfReadableObject(child, sha256, key)) return true;
+    for (const folder of folders) if ((await this.#hashesIn(folder))?.has(sha256)) return true;
+    return false;
+  }
+
+  /** `key`: of an object that had these contents when the child read it. */
+  #isOfReadableObject(child: string, sha256: string, key: string | undefined): boolean {
+    const { core, parentObjects } = this.#components;
+    return [...core.state.objects.all(), ...parentObjects.values()].some(
+      (one) => (one.sha256 === sha256 || one.key === key) && mayReadObject(core.state, child, one),
+    );
+  }
+
+  /** Null: the list is not available now. */
+  async #hashesIn(folder: BlobReference): Promise<ReadonlySet<string> | null> {
+    const cached = this.#folders.get(folder.sha256);
+    if (cached) return cached;
+    try {
+      const hashes = new Set((await this.#components.filesOf(folder)).map(({ sha256 }) => sha256));
+      remember(this.#folders, folder.sha256, hashes, CACHED_FOLDERS);
+      return hashes;
+    } catch (error) {
+      if (error instanceof CodedError) return null;
+      throw error;
+    }
+  }
+
+  /** With the child's key, because another machine may join under the same name. */
+  #grantOf(child: string, sha256: string): string {
+    const { record } = this.#components.core.state.children.get(child) ?? {};
+    return `${sha256} ${child} ${record?.publicKeyFingerprint}`;
+  }
+}
+
+function remember<Value>(map: Map<string, Value>, key: string, value: Value, limit: number): void {
+  map.delete(key);
+  map.set(key, value);
+  const [oldest = ''] = map.keys();
+  if (map.size > limit) map.delete(oldest);
+}

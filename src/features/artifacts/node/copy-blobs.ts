@@ -1,0 +1,23 @@
+import { call } from '../../../adapters/tls/call.ts';
+import type { ChildIdentity } from '../../../adapters/tls/dial.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+
+/** The other replica goes on copying after this time, so the caller can ask again. */
+export const COPIES_TIMEOUT_MS = 5_000;
+
+/**
+ * Lets the replica at `url` copy these blobs from the others. Resolves when it has all of them on
+ * disk. Rejects with a `CodedError`.
+ */
+export async function copyBlobs(
+  url: string,
+  blobs: readonly BlobReference[],
+  trust: ChildIdentity,
+): Promise<void> {
+  for (let at = 0; at < blobs.length; at += limits.objectsPerRequest) {
+    const body = { blobs: blobs.slice(at, at + limits.objectsPerRequest) };
+    const timeoutMs = COPIES_TIMEOUT_MS;
+    await call({ url, method: 'POST', path: '/v1/replicas/blobs', trust, body, timeoutMs });
+  }
+}

@@ -1,0 +1,24 @@
+/** The artifacts of a worker, which it fetches from its orchestrator. */
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { ParentMembership } from '../../../server/membership.ts';
+import { ArtifactFiles, childBlobPath } from './artifact-files.ts';
+import type { ArtifactPlacer } from './artifact-loader.ts';
+import type { BlobSource } from './blob-cache.ts';
+
+export interface NodeArtifactsComponents {
+  readonly clock: Clock;
+  readonly membership: Pick<ParentMembership, 'download'>;
+  readonly used: () => Iterable<BlobReference>;
+}
+
+/** `directory`: that of the machine. */
+export function openNodeArtifacts(
+  { clock, membership, used }: NodeArtifactsComponents,
+  directory: string,
+): ArtifactPlacer {
+  const parent: BlobSource = {
+    read: (blob, from) => membership.download(childBlobPath(blob, from)),
+  };
+  return new ArtifactFiles({ clock, used, sources: () => [parent] }, directory);
+}

@@ -1,0 +1,178 @@
+/**
+ * Objects for the programs of a node, as HTTP over their sockets (ADR 0030):
+ *
+ *   GET /objects?pattern=PATTERN   lists them
+ *   GET, PUT, DELETE /objects/KEY  reads, sets and deletes one
+ *
+ * The tag of an object (ETag) names its version. So a program can set it only if nothing else has
+ * changed it (If-Match), and read it only if something has (If-None-Match).
+ */
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { sendBytes, sendError } from '../../../adapters/streams/http-responses.ts';
+import { PipelineLimit } from '../../../adapters/tls/pipeline-limit.ts';
+import { must } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { tolerant } from '../../../core/model/compatibility.ts';
+import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
+import { type ObjectView, objectKeySchema, objectViewSchema } from '../../../core/model/object.ts';
+import { blobOf } from '../../../core/model/spec/artifact.ts';
+import { validate } from '../../../core/model/validation.ts';
+import { logDefect } from '../../../drivers/log-defect.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import type { RequestParent } from '../../../server/membership.ts';
+import { withUpload } from './blob-store/upload.ts';
+import type { ObjectContents } from './object-sockets.ts';
+
+export interface ObjectServerComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly contents: ObjectContents;
+  readonly request: RequestParent;
+}
+
+/** The orchestrator fetches the contents before it answers. */
+const SET_TIMEOUT_MS = 600_000;
+/** After any other failure, a program gets the last copy that it has read. */
+const FINAL: readonly ErrorCode[] = ['not_found', 'object_not_allowed'];
+const BYTES_TYPE = 'application/octet-stream';
+const TAG = /^"(\d+)-[0-9a-f]+"$/;
+
+export class ObjectServer {
+  readonly #components: ObjectServerComponents;
+  readonly #uploads: string;
+  /** The instance or task at the other end of a connection. */
+  readonly #programs = new WeakMap<object, string>();
+  /** What each program has read last. */
+  readonly #copies = new Map<string, ObjectView>();
+  /** Each request becomes one to the orchestrator. Thousands would cut the node off. */
+  readonly #pipelines = new PipelineLimit();
+  readonly #server = createServer({ requestTimeout: 0 }, (request, response) => {
+    if (!this.#pipelines.admits(request, response)) return;
+    this.#answer(request, response).catch((error: unknown) => {
+      if (!(error instanceof CodedError) && !response.destroyed)
+        logDefect(this.#components.logger, error, 'a request for an object');
+      sendError(response, error);
+    });
+  });
+
+  /** `uploads`: a folder for what programs send. */
+  constructor(components: ObjectServerComponents, uploads: string) {
+    this.#components = components;
+    this.#uploads = uploads;
+  }
+
+  serve(program: string, connection: Duplex): void {
+    this.#programs.set(connection, program);
+    connection.on('error', () => connection.destroy());
+    this.#server.emit('connection', connection);
+  }
+
+  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const program = must(this.#programs.get(request.socket), 'a program');
+    const { key, query } = parseTarget(request.url ?? '');
+    const path = `/v1/children/instances/${program}/objects`;
+    if (key === null && request.method === 'GET')
+      sendJson(response, await this.#components.request('GET', `${path}${query}`));
+    else if (key === null) throw new CodedError('not_found', `${request.method} /objects`);
+    else await this.#answerFor(`${path}/${encodeURIComponent(key)}`, request, response);
+  }
+
+  async #answerFor(
+    path: string,
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<void> {
+    switch (request.method) {
+      case 'GET':
+      case 'HEAD':
+        await this.#read(path, request, response);
+        return;
+      case 'PUT':
+        await this.#set(path, request, response);
+        return;
+      case 'DELETE':
+        sendJson(response, await this.#components.request('DELETE', path));
+        return;
+      default:
+        throw new CodedError('not_found', `${request.method} for an object`);
+    }
+  }
+
+  async #read(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { contents, clock } = this.#components;
+    const object = await this.#find(path);
+    response.setHeader('etag', tagOf(object));
+    if (object.readAtMs !== undefined)
+      response.setHeader('age', Math.max(0, Math.round((clock.nowMs() - object.readAtMs) / 1_000)));
+    if (request.headers['if-none-match'] === tagOf(object)) {
+      response.writeHead(304).end();
+      return;
+    }
+    response.setHeader('content-length', object.bytes);
+    if (request.method === 'HEAD') response.end();
+    else await sendBytes(response, BYTES_TYPE, await contents.fetch(blobOf(object)));
+  }
+
+  /** While the orchestrator cannot be reached, the program gets the last copy. */
+  async #find(path: string): Promise<ObjectView> {
+    const { clock, request } = this.#components;
+    try {
+      const object = tolerant(objectViewSchema).parse(await request('GET', path));
+      if (this.#copies.size >= limits.objects) this.#copies.clear();
+      this.#copies.set(path, { readAtMs: clock.nowMs(), ...object });
+      return object;
+    } catch (error) {
+      const copy = this.#copies.get(path);
+      const isFinal = !(error instanceof CodedError) || FINAL.includes(error.code);
+      if (isFinal) this.#copies.delete(path);
+      if (isFinal || !copy) throw error;
+      return copy;
+    }
+  }
+
+  async #set(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { contents, request: ask } = this.#components;
+    const ifVersion = expectedVersion(request);
+    const answer = await withUpload(this.#uploads, request, async (read) => {
+      const file = await contents.keep(read);
+      return ask('PUT', path, { ...file, ifVersion }, SET_TIMEOUT_MS);
+    });
+    const object = tolerant(objectViewSchema).parse(answer);
+    response.setHeader('etag', tagOf(object));
+    sendJson(response, object);
+  }
+}
+
+/** `key`: null for the list of objects. */
+function parseTarget(target: string): { readonly key: string | null; readonly query: string } {
+  const [, path = '', query = ''] = /^([^?]*)(\?.*)?$/.exec(target) ?? [];
+  if (path === '/objects') return { key: null, query };
+  const [, text] = /^\/objects\/(.+)$/.exec(path) ?? [];
+  const key = validate(objectKeySchema, text?.replaceAll(/%2F/gi, '/'));
+  if (text === undefined) throw new CodedError('not_found', `${path}; objects are at /objects/KEY`);
+  if (!key.ok) throw new CodedError('invalid_request', `key ${key.error[0]?.message}`);
+  return { key: key.value, query };
+}
+
+/** Also the contents are in the tag: versions of a cluster and of its parent can be the same. */
+function tagOf({ sha256, version }: ObjectView): string {
+  return `"${version}-${sha256.slice(0, 8)}"`;
+}
+
+/** undefined: any. 0: the object must not exist. */
+function expectedVersion({ headers }: IncomingMessage): number | undefined {
+  if (headers['if-none-match'] === '*') return 0;
+  const tag = headers['if-match'];
+  if (tag === undefined) return undefined;
+  const version = TAG.exec(tag)?.[1];
+  if (version === undefined)
+    throw new CodedError('invalid_request', `If-Match: ${tag} is not the ETag of an object`);
+  return Number(version);
+}
+
+function sendJson(response: ServerResponse, answer: unknown): void {
+  response.writeHead(200, { 'content-type': 'application/json' });
+  response.end(JSON.stringify(answer));
+}

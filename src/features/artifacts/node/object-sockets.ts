@@ -1,0 +1,100 @@
+/** Gives instances and tasks a socket for the objects that their spec names (ADR 0030). */
+import type { Duplex } from 'node:stream';
+import type { Assignment } from '../../../core/model/messages/messages.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { StartRequest } from '../../../ports/runtime.ts';
+import type { ArtifactLoader } from './artifact-loader.ts';
+
+const FOLDER_IN_CONTAINERS = '/run/tendril';
+
+/** An assignment, or what is left of it. */
+export interface ObjectUser {
+  readonly id: string;
+  readonly spec?: Partial<Pick<ServiceSpec, 'objects'>>;
+}
+
+export type ObjectContents = Pick<ArtifactLoader, 'keep' | 'fetch'>;
+
+interface InstanceSocket extends NonNullable<StartRequest['socket']> {
+  readonly folder: string;
+  readonly name: string;
+}
+
+export interface ObjectSocketSupport {
+  /** See src/adapters/tmpfs/instance-sockets.ts. */
+  readonly sockets: {
+    open(instance: string, accept: (connection: Duplex) => void): Promise<InstanceSocket>;
+    keepOnly(instances: ReadonlySet<string>): void;
+    remove(instance: string): void;
+    close(): void;
+  };
+  /** Called for the first connection. */
+  readonly openServer: (contents: ObjectContents) => Promise<{
+    /** Answers the requests of an instance or a task. */
+    serve(id: string, connection: Duplex): void;
+  }>;
+}
+
+export class ObjectSockets {
+  readonly #support: ObjectSocketSupport;
+  readonly #contents: ObjectContents;
+  #server: ReturnType<ObjectSocketSupport['openServer']> | null = null;
+
+  constructor(support: ObjectSocketSupport, contents: ObjectContents) {
+    this.#support = support;
+    this.#contents = contents;
+  }
+
+  /** The programs that run on after a restart of this one use the same sockets. */
+  async restore(users: readonly ObjectUser[]): Promise<void> {
+    const { sockets } = this.#support;
+    const restored = users.filter(({ spec }) => (spec?.objects ?? []).length > 0);
+    sockets.keepOnly(new Set(restored.map(({ id }) => id)));
+    for (const { id } of restored) await this.#open(id);
+  }
+
+  /** The same request, with a socket if the program uses objects. */
+  async prepare(request: StartRequest): Promise<StartRequest> {
+    const { artifacts = [], assignment } = request;
+    const { id, spec } = assignment;
+    if (spec.objects.length === 0) return request;
+    const socket = await this.#open(id);
+    if (spec.runtime !== 'container')
+      return {
+        ...request,
+        assignment: withSocket(assignment, `${socket.folder}/${socket.name}`),
+        socket,
+      };
+    const mount = { path: FOLDER_IN_CONTAINERS, source: socket.folder };
+    return {
+      ...request,
+      assignment: withSocket(assignment, `${FOLDER_IN_CONTAINERS}/${socket.name}`),
+      artifacts: [...artifacts, mount],
+    };
+  }
+
+  remove(id: string): void {
+    this.#support.sockets.remove(id);
+  }
+
+  close(): void {
+    this.#support.sockets.close();
+  }
+
+  #open(id: string): Promise<InstanceSocket> {
+    const { openServer, sockets } = this.#support;
+    return sockets.open(id, (connection) => {
+      this.#server ??= openServer(this.#contents);
+      this.#server.then(
+        (server) => server.serve(id, connection),
+        () => connection.destroy(),
+      );
+    });
+  }
+}
+
+function withSocket(assignment: Assignment, path: string): Assignment {
+  const { spec } = assignment;
+  const env = { ...spec.env, TENDRIL_SOCKET: path };
+  return { ...assignment, spec: { ...spec, env } };
+}

@@ -1,0 +1,58 @@
+/** The audit trail, and the check of its hashes. */
+import * as z from 'zod/mini';
+import type { Api, RouteContext } from '../../../api/context.ts';
+import { integerText, list } from '../../../api/schemas.ts';
+import { boundedString } from '../../../core/base/length-checks.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { auditRecordSchema, auditVerdictSchema } from '../core/schema.ts';
+
+const tags = ['audit'];
+const config = { permission: 'audit.read' } as const;
+
+/** By default. */
+const LISTED = 50;
+
+const text = z.optional(boundedString(limits.auditTextLength));
+const auditQuerySchema = z.strictObject({
+  limit: z.optional(integerText(limits.auditPage)),
+  after: z.optional(integerText(Number.MAX_SAFE_INTEGER)),
+  withinMs: z.optional(integerText(Number.MAX_SAFE_INTEGER)),
+  user: text,
+  action: text,
+  subject: text,
+  namespace: text,
+});
+
+export function auditRoutes(api: Api, { clock }: RouteContext): void {
+  api.get(
+    '/v1/audit',
+    {
+      schema: {
+        operationId: 'listAuditRecords',
+        summary: 'Lists the newest audit records, or those after a number, oldest first',
+        tags,
+        querystring: auditQuerySchema,
+        response: { 200: list(auditRecordSchema) },
+      },
+      config,
+    },
+    ({ backend, query: { limit = LISTED, withinMs, ...filter } }) => {
+      const sinceMs = withinMs === undefined ? undefined : clock.nowMs() - withinMs;
+      return { items: backend.audit.list({ ...filter, limit, sinceMs }) };
+    },
+  );
+
+  api.get(
+    '/v1/audit/verify',
+    {
+      schema: {
+        operationId: 'verifyAuditTrail',
+        summary: 'Checks the hashes of all audit records',
+        tags,
+        response: { 200: auditVerdictSchema },
+      },
+      config,
+    },
+    ({ backend }) => backend.audit.verify(),
+  );
+}

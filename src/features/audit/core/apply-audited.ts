@@ -1,0 +1,61 @@
+/** Adds the records for a request to the audit trail, while its entry of the log is applied. */
+
+import type { ClientRequest } from '../../../core/model/requests.ts';
+import type { RequestAnswer } from '../../../core/orchestrator/state/changes.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { AuditTip } from './audit-trail.ts';
+import { differenceOf, shortened } from './difference.ts';
+import type { Sender } from './schema.ts';
+import { actionsOf } from './subjects.ts';
+
+/** What an entry of the log says for the audit trail. */
+export interface AuditFacts {
+  readonly sender: Sender;
+  /** The end of the trail, as the leader knew it (D4). */
+  readonly tip?: AuditTip | undefined;
+}
+
+/** Programs send thousands of these. They must not displace the other records of their user. */
+const FREQUENT: readonly ClientRequest['type'][] = [
+  'submitRuns',
+  'cancelRun',
+  'setObjects',
+  'deleteObjects',
+];
+
+/** A machine that joins has no user. All machines with one token share a chain. */
+export function senderOfJoin(request: ClientRequest): Sender | undefined {
+  if (request.type !== 'registerChild' && request.type !== 'registerReplica') return undefined;
+  return { name: `token ${request.tokenId}`, token: request.tokenId };
+}
+
+/** `run` applies the request. A request that changes nothing leaves no record. */
+export function applyAudited(
+  state: OrchestratorState,
+  request: ClientRequest,
+  { sender, tip }: AuditFacts,
+  atMs: number,
+  run: () => RequestAnswer,
+): RequestAnswer {
+  if (tip) state.audit.witness(tip, state.firstEpoch);
+  const actions = actionsOf(request);
+  const before = actions.map(({ read }) => read?.(state));
+  const answer = run();
+  if (!answer.ok) return answer;
+  const chain = FREQUENT.includes(request.type) ? `${sender.name}, runs and objects` : sender.name;
+  for (const [index, { action, details, read, subject }] of actions.entries()) {
+    const effect = answer.value.effects?.[index] ?? answer.value.effect;
+    if (effect === 'unchanged') continue;
+    const { changes, unlisted } = differenceOf(before[index], read ? read(state) : details);
+    const content = {
+      atMs,
+      sender,
+      action: action ?? (effect === 'created' ? 'create' : 'change'),
+      subject: shortened(subject),
+      changes,
+      unlisted,
+    };
+    state.audit.append(chain, content, state.firstEpoch);
+  }
+  return answer;
+}

@@ -1,0 +1,228 @@
+/**
+ * The audit trail, as a part of the replicated state (ADR 0043). Each user has a chain of hashes.
+ * So the oldest records of one user can be dropped without a gap in those of the others.
+ *
+ * Invariants, besides D1 to D4 of decision-chain.ts for each chain:
+ *  AU1. Every replica, and every replay of the log, has the same records.
+ *  AU2. The records have at most `limits.auditLength` characters. Only the longest chain loses
+ *       records. So other users cannot displace a chain that has at most an equal share.
+ *  AU3. No record contains a secret (difference.ts).
+ */
+import { must } from '../../../core/base/assert.ts';
+import { minBy } from '../../../core/base/collections/min-by.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { ChainLink } from '../../../core/model/views/decisions.ts';
+import {
+  type ChainEnds,
+  findChainProblem,
+  type Hash,
+  HashChain,
+  type SealedRecord,
+} from '../../../core/orchestrator/state/hash-chain.ts';
+import type { AuditFilter, AuditRecord, AuditVerdict } from './schema.ts';
+import { namespaceOfSubject, relativeSubject } from './subjects.ts';
+
+export type AuditContent = Omit<AuditRecord, 'number' | 'before' | 'hash'>;
+
+/** The newest record of the trail. */
+export interface AuditTip extends ChainLink {
+  readonly chain: string;
+}
+
+export interface StoredAudit {
+  readonly count: number;
+  /** The name of the chain with the newest record. */
+  readonly newest: string;
+  readonly chains: readonly (ChainEnds & { name: string; records: readonly SealedRecord[] })[];
+}
+
+interface UserChain {
+  readonly links: HashChain;
+  /** The characters of its records. */
+  length: number;
+}
+
+/** For all users beyond `limits.auditChains`. */
+const SHARED_CHAIN = 'other users';
+
+export class AuditTrail {
+  readonly #hash: Hash;
+  readonly #chains = new Map<string, UserChain>();
+  #count = 0;
+  #newest = '';
+  #length = 0;
+
+  constructor(hash: Hash) {
+    this.#hash = hash;
+  }
+
+  get tip(): AuditTip | undefined {
+    const tip = this.#chains.get(this.#newest)?.links.tip;
+    return tip && { chain: this.#newest, number: tip.number, hash: tip.hash };
+  }
+
+  append(wanted: string, content: AuditContent, epoch: string): void {
+    const hasRoom = this.#chains.has(wanted) || this.#chains.size < limits.auditChains;
+    this.#newest = hasRoom ? wanted : SHARED_CHAIN;
+    this.#count += 1;
+    const chain = this.#chainNamed(this.#newest, epoch);
+    const sealed = chain.links.append((link, before) =>
+      canonicalText(content, this.#count, link, before),
+    );
+    this.#grow(chain, lengthOf(sealed));
+    while (this.#length > limits.auditLength) {
+      const longest = must(
+        minBy([...this.#chains.values()], ({ length }) => -length),
+        'a chain',
+      );
+      this.#grow(longest, -lengthOf(longest.links.dropOldest()));
+    }
+  }
+
+  /** D4. */
+  witness(tip: AuditTip, epoch: string): void {
+    this.#chainNamed(tip.chain, epoch).links.witness(tip);
+  }
+
+  /** The oldest first. */
+  list(filter: AuditFilter): AuditRecord[] {
+    const found = [...this.#chains.values()]
+      .flatMap(({ links }) => links.all().map(recordOf))
+      .filter((record) => matches(record, filter))
+      .sort((a, b) => a.number - b.number);
+    const from = filter.after === undefined ? Math.max(0, found.length - filter.limit) : 0;
+    return found.slice(from, from + filter.limit);
+  }
+
+  verify(epoch: string): AuditVerdict {
+    const stored = this.toJSON();
+    const chains = stored.chains.map(({ anchor, name, records, tip }) => ({
+      name,
+      records: records.length,
+      dropped: anchor.number,
+      hash: tip.hash,
+    }));
+    const problem = findProblem(stored, epoch, this.#hash);
+    return { ok: problem === null, chains, problem };
+  }
+
+  toJSON(): StoredAudit {
+    const chains = [...this.#chains].map(([name, { links }]) => ({
+      name,
+      ...links.ends,
+      records: links.all(),
+    }));
+    return { count: this.#count, newest: this.#newest, chains };
+  }
+
+  restore(stored: StoredAudit | undefined): void {
+    this.#chains.clear();
+    this.#length = 0;
+    this.#count = stored?.count ?? 0;
+    this.#newest = stored?.newest ?? '';
+    for (const { name, records, ...ends } of stored?.chains ?? []) {
+      const chain = this.#chainNamed(name, '');
+      chain.links.restore(ends, records);
+      for (const sealed of records) this.#grow(chain, lengthOf(sealed));
+    }
+  }
+
+  #chainNamed(name: string, epoch: string): UserChain {
+    const known = this.#chains.get(name);
+    if (known) return known;
+    const chain = { links: new HashChain(this.#hash), length: 0 };
+    chain.links.begin(seedOf(name, epoch));
+    this.#chains.set(name, chain);
+    return chain;
+  }
+
+  #grow(chain: UserChain, length: number): void {
+    chain.length += length;
+    this.#length += length;
+  }
+}
+
+function seedOf(chain: string, epoch: string): string {
+  return `${epoch}/${chain}`;
+}
+
+function lengthOf({ hash, text }: SealedRecord): number {
+  return text.length + hash.length;
+}
+
+function findProblem({ chains, count }: StoredAudit, epoch: string, hash: Hash): string | null {
+  for (const chain of chains) {
+    const records = chain.records.map((sealed) => {
+      const [number, before] = JSON.parse(sealed.text) as CanonicalAuditRecord;
+      return { ...sealed, number, before };
+    });
+    const problem = findChainProblem(chain, records, seedOf(chain.name, epoch), hash);
+    if (problem) return `record ${problem.number} in the chain of ${chain.name} ${problem.what}`;
+  }
+  const linked = chains.reduce((sum, { tip }) => sum + tip.number, 0);
+  return linked === count ? null : `the chains account for ${linked} of ${count} records`;
+}
+
+function matches(record: AuditRecord, filter: AuditFilter): boolean {
+  const { action, after = 0, namespace, sinceMs = 0, subject, user } = filter;
+  const isOneOf = (wanted: string | undefined, ...values: readonly unknown[]) =>
+    wanted === undefined || values.includes(wanted);
+  const { name, token } = record.sender;
+  const relative = namespace && relativeSubject(record.subject);
+  return (
+    record.number > after &&
+    record.atMs >= sinceMs &&
+    isOneOf(user, name, name.split(' ', 1)[0], token) &&
+    isOneOf(action, record.action) &&
+    isOneOf(subject, record.subject, relative, record.subject.split('/', 1)[0]) &&
+    isOneOf(namespace, namespaceOfSubject(record.subject))
+  );
+}
+
+/** A list, so the hash does not depend on the order of keys. */
+type CanonicalAuditRecord = readonly [
+  link: number,
+  before: string,
+  number: number,
+  atMs: number,
+  sender: readonly [name: string, token: string, address: string, ...parents: string[]],
+  action: string,
+  subject: string,
+  changes: readonly (readonly [field: string, before: string | null, after: string | null])[],
+  unlisted: number,
+];
+
+function canonicalText(
+  { action, atMs, changes, sender, subject, unlisted }: AuditContent,
+  number: number,
+  link: number,
+  before: string,
+): string {
+  const canonical: CanonicalAuditRecord = [
+    link,
+    before,
+    number,
+    atMs,
+    [sender.name, sender.token ?? '', sender.address ?? '', ...(sender.parents ?? [])],
+    action,
+    subject,
+    changes.map((change) => [change.field, change.before, change.after]),
+    unlisted,
+  ];
+  return JSON.stringify(canonical);
+}
+
+function recordOf({ hash, text }: SealedRecord): AuditRecord {
+  const [, before, number, atMs, from, action, subject, fields, unlisted] = JSON.parse(
+    text,
+  ) as CanonicalAuditRecord;
+  const [name, token, address, ...parents] = from;
+  const sender = {
+    name,
+    token: token || undefined,
+    address: address || undefined,
+    parents: parents.length > 0 ? parents : undefined,
+  };
+  const changes = fields.map(([field, old, after]) => ({ field, before: old, after }));
+  return { number, atMs, sender, action, subject, changes, unlisted, before, hash };
+}

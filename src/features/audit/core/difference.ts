@@ -1,0 +1,74 @@
+/**
+ * The fields in which two values differ, for an audit record. People put passwords into environment
+ * variables, arguments, files and configs. So a record says that these have changed, but not how
+ * (AU3).
+ */
+import { limits } from '../../../core/base/limits/limits.ts';
+import { type AuditRecord, type FieldChange, HIDDEN_VALUE } from './schema.ts';
+
+/** The values in these fields are hidden, at any depth. */
+const HIDDEN_FIELD =
+  /^(?:env|parameters|data|text|script|args|command|commandLine|entrypoint|webhook)$|hash|digest/i;
+/** These are one value, although they have parts. */
+const WHOLE_FIELD = /^(?:args|command|entrypoint|webhook)$/;
+
+interface Place {
+  readonly path: string;
+  readonly isHidden: boolean;
+  readonly isWhole: boolean;
+}
+
+export function differenceOf(
+  before: unknown,
+  after: unknown,
+): Pick<AuditRecord, 'changes' | 'unlisted'> {
+  const changes: FieldChange[] = [];
+  compare(before, after, { path: '', isHidden: false, isWhole: false }, changes);
+  const unlisted = changes.splice(limits.auditFields).length;
+  return { changes, unlisted };
+}
+
+export function shortened(text: string): string {
+  const most = limits.auditTextLength;
+  return text.length > most ? `${text.slice(0, most - 3)}...` : text;
+}
+
+function compare(before: unknown, after: unknown, place: Place, changes: FieldChange[]): void {
+  if (before === after) return;
+  const [old, present] = [fieldsOf(before), fieldsOf(after)];
+  if (!place.isWhole && old && present) {
+    // Sorted, because a replica that has read a snapshot may have the keys in another order (AU1).
+    for (const key of [...new Set([...old.keys(), ...present.keys()])].sort())
+      compare(old.get(key), present.get(key), placeOf(key, place), changes);
+    return;
+  }
+  const [from, to] = [textOf(before), textOf(after)];
+  if (from === to) return;
+  const shown = (text: string | null) =>
+    text === null ? null : place.isHidden ? HIDDEN_VALUE : shortened(text);
+  changes.push({ field: shortened(place.path), before: shown(from), after: shown(to) });
+}
+
+function placeOf(key: string, { isHidden, path }: Place): Place {
+  const step = /^\d+$/.test(key) ? `[${key}]` : `.${key}`;
+  return {
+    path: path === '' ? key : path + step,
+    isHidden: isHidden || HIDDEN_FIELD.test(key),
+    isWhole: WHOLE_FIELD.test(key),
+  };
+}
+
+/** Null: it is one value, such as a number or a list of words. */
+function fieldsOf(value: unknown): ReadonlyMap<string, unknown> | null {
+  if (value === undefined || value === null) return new Map();
+  if (typeof value !== 'object') return null;
+  const isWords = Array.isArray(value) && value.some((item) => typeof item !== 'object');
+  return isWords ? null : new Map(Object.entries(value));
+}
+
+function textOf(value: unknown): string | null {
+  if (value === undefined || value === null) return null;
+  if (typeof value !== 'object') return String(value);
+  const texts = Object.values(value).map(textOf);
+  return texts.length === 0 ? null : texts.join(' ');
+}

@@ -1,0 +1,96 @@
+/**
+ * `exec`, `cp` and `port-forward`. Each route upgrades to a WebSocket (docs/how-to/debugging.md).
+ */
+
+import type { FastifyReply } from 'fastify';
+import * as z from 'zod/mini';
+import { checkPermission } from '../../../api/access/needs.ts';
+import type { Api, RouteContext } from '../../../api/context.ts';
+import { invalid } from '../../../api/errors.ts';
+import { flag, integerText } from '../../../api/schemas.ts';
+import { senderOf } from '../../../api/sender.ts';
+import { superviseWebSocket } from '../../../api/web-sockets.ts';
+import { namespaceOfTarget } from '../../../core/access/scopes.ts';
+import type { ErrorCode } from '../../../core/model/errors.ts';
+import { isUpgrade } from '../../../formats/web-socket-proxy.ts';
+import {
+  type DebugAction,
+  debugCommandSchema,
+  debugPathSchema,
+  terminalTypeSchema,
+} from '../core/schema.ts';
+
+const params = z.strictObject({
+  name: z
+    .string()
+    .check(z.regex(/^[a-z0-9][a-z0-9._:/-]{0,200}$/, 'expected an instance or a service')),
+});
+
+const execQuerySchema = z.strictObject({
+  /** Once for each word. */
+  command: z.pipe(
+    z.transform((words: unknown) => [words ?? []].flat()),
+    debugCommandSchema,
+  ),
+  stdin: z.optional(flag),
+  /** The value of `TERM`. With it, the command gets a terminal. */
+  terminal: z.optional(terminalTypeSchema),
+  rows: z.optional(integerText(65_535)),
+  columns: z.optional(integerText(65_535)),
+});
+const downloadQuerySchema = z.strictObject({ path: debugPathSchema });
+const uploadQuerySchema = z.strictObject({ path: debugPathSchema, name: debugPathSchema });
+const forwardQuerySchema = z.strictObject({
+  port: z.optional(z.string().check(z.regex(/^[a-z0-9-]{1,63}$/, 'expected a name or a number'))),
+  dryRun: z.optional(flag),
+});
+
+const errors: readonly ErrorCode[] = ['not_found', 'conflict', 'node_unsuitable'];
+const config = { permission: 'instances.exec', errors } as const;
+const description =
+  'Upgrades to a WebSocket; docs/how-to/debugging.md describes its messages. name: an instance, or a service.';
+
+function options<Query>(operationId: string, summary: string, querystring: Query) {
+  const schema = { operationId, summary, description, tags: ['instances'], params, querystring };
+  return { schema, config };
+}
+
+export function debugRoutes(api: Api, context: RouteContext): void {
+  const open = async (reply: FastifyReply, instance: string, action: DebugAction) => {
+    const { request } = reply;
+    const { principal } = request;
+    const namespace = namespaceOfTarget(instance);
+    checkPermission(principal, 'instances.exec', { namespace, level: 0 });
+    if (!isUpgrade(request.raw) || !context.serveDebug)
+      throw invalid('Upgrade', 'expected a request for a WebSocket');
+    superviseWebSocket(context, reply);
+    const order = { instance, action, actor: principal.name };
+    await context.serveDebug(request.raw, order, senderOf(context, request), principal);
+    reply.hijack();
+  };
+
+  api.get(
+    '/v1/debug/:name/exec',
+    options('execInInstance', 'Runs a command in an instance', execQuerySchema),
+    ({ params, query: { columns, command, rows, stdin = false, terminal: type } }, reply) => {
+      const terminal = type ? { type, rows: rows || 24, columns: columns || 80 } : undefined;
+      return open(reply, params.name, { type: 'exec', command, hasInput: stdin, terminal });
+    },
+  );
+  api.get(
+    '/v1/debug/:name/download',
+    options('copyFromInstance', 'Returns a file or a folder of an instance', downloadQuerySchema),
+    ({ params, query }, reply) => open(reply, params.name, { type: 'download', ...query }),
+  );
+  api.get(
+    '/v1/debug/:name/upload',
+    options('copyToInstance', 'Writes a file or a folder in an instance', uploadQuerySchema),
+    ({ params, query }, reply) => open(reply, params.name, { type: 'upload', ...query }),
+  );
+  api.get(
+    '/v1/debug/:name/forward',
+    options('connectToInstance', 'Connects to a TCP port of an instance', forwardQuerySchema),
+    ({ params, query: { dryRun = false, port } }, reply) =>
+      open(reply, params.name, { type: 'forward', port, isDryRun: dryRun }),
+  );
+}

@@ -1,0 +1,88 @@
+/** Asks each node below this orchestrator what it and its instances use now. */
+import * as z from 'zod/mini';
+import { type ChildContext, listOf } from '../../../api/child-clusters.ts';
+import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
+import { integerText } from '../../../api/schemas.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { ChildView, InstanceView } from '../../../core/model/views/views.ts';
+import { nodeTopSchema, TOP_PATH, type TopView, topViewSchema } from '../core/top.ts';
+
+/** Each level has a share of it. It is below the time after which clients try another replica. */
+const WITHIN_MS = 4_000;
+
+/** Those that the user sees, by id. */
+type VisibleInstances = ReadonlyMap<string, InstanceView>;
+
+export function topRoute(api: Api, context: RouteContext): void {
+  api.get(
+    TOP_PATH,
+    {
+      schema: {
+        operationId: 'getTop',
+        summary: 'Measures the CPU and the memory that nodes and instances use',
+        tags: ['nodes'],
+        querystring: z.object({ withinMs: z.optional(integerText(30_000)) }),
+        response: { 200: topViewSchema },
+      },
+      config: { permission: 'nodes.read', reachesClusters: true },
+    },
+    async ({ backend, query: { withinMs = WITHIN_MS } }, reply) => {
+      const { signal } = callSignal(reply, context.clock);
+      // Nodes in a formed cluster are in the answer of that cluster.
+      const waiting = backend.children().filter(({ state }) => state !== 'used');
+      const instances = new Map(backend.instances().map((instance) => [instance.id, instance]));
+      const parts: TopView[] = [];
+      const askInTurn = async (): Promise<void> => {
+        for (let child = waiting.pop(); child && !signal.aborted; child = waiting.pop())
+          parts.push(await topOf({ ...context, backend }, child, instances, { withinMs, signal }));
+      };
+      await Promise.all(Array.from({ length: limits.topNodesAtOnce }, askInTurn));
+      return {
+        nodes: parts.flatMap(({ nodes }) => nodes),
+        instances: parts.flatMap(({ instances }) => instances),
+        unanswered: parts.flatMap(({ unanswered }) => unanswered),
+      };
+    },
+  );
+}
+
+async function topOf(
+  context: ChildContext,
+  child: ChildView,
+  visible: VisibleInstances,
+  call: { readonly withinMs: number; readonly signal: AbortSignal },
+): Promise<TopView> {
+  const { name } = child;
+  const request = { ...call, path: TOP_PATH };
+  const missing = (reason: string) => ({
+    nodes: [],
+    instances: [],
+    unanswered: [{ name, reason }],
+  });
+  if (child.kind === 'cluster') {
+    const top = await listOf(context, child, { ...request, schema: topViewSchema });
+    return typeof top === 'string' ? missing(top) : inCluster(visible, name, top);
+  }
+  const top = await listOf(context, child, { ...request, schema: nodeTopSchema });
+  if (typeof top === 'string') return missing(top);
+  const instances = top.instances.flatMap((use) => {
+    const instance = visible.get(use.id);
+    return instance?.child === name ? { ...use, service: instance.service, node: name } : [];
+  });
+  return { nodes: [{ name, ...top.machine }], instances, unanswered: [] };
+}
+
+/** Instances of this orchestrator get their own names, and all else the prefix of the cluster. */
+function inCluster(visible: VisibleInstances, cluster: string, top: TopView): TopView {
+  const below = (name: string) => `${cluster}/${name}`;
+  return {
+    nodes: top.nodes.map((node) => ({ ...node, name: below(node.name) })),
+    unanswered: top.unanswered.map((other) => ({ ...other, name: below(other.name) })),
+    instances: top.instances.map((use) => {
+      const own = visible.get(/^parent:(.*)$/.exec(use.service)?.[1] ?? '');
+      const { id, service } =
+        own?.child === cluster ? own : { id: below(use.id), service: below(use.service) };
+      return { ...use, id, service, node: below(use.node) };
+    }),
+  };
+}

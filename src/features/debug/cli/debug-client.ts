@@ -1,0 +1,120 @@
+/** The client's end of a debug session (docs/how-to/debugging.md). */
+
+import { isErrorCode } from '../../../cli/api/failures.ts';
+import type { ApiTransport } from '../../../cli/api/transport.ts';
+import { Exit } from '../../../cli/exit-codes.ts';
+import { HintedError } from '../../../cli/hinted-error.ts';
+import { fullId, fullName } from '../../../core/base/namespaces.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import {
+  controlFrame,
+  dataFrames,
+  END_OF_INPUT,
+  parseFrame,
+} from '../../../formats/debug-frames.ts';
+import { DebugSocket } from '../../../formats/debug-socket.ts';
+import type { DebugControl } from '../core/schema.ts';
+
+type DebugRoute = 'exec' | 'download' | 'upload' | 'forward';
+
+export interface DebugListener {
+  /** The node has begun. `name`: see `DebugControl`. */
+  readonly opened?: (name: string | undefined) => void;
+  readonly errors?: (bytes: Buffer) => Promise<void>;
+}
+
+export class DebugClient {
+  /** The chosen instance, once the orchestrator has named it. */
+  instance = '';
+  /** Known at the end of `output`. */
+  exitCode = 0;
+  readonly #socket: DebugSocket;
+  readonly #ended: AbortSignal;
+
+  private constructor(socket: DebugSocket, ended: AbortSignal) {
+    this.#socket = socket;
+    this.#ended = ended;
+  }
+
+  /** `target`: an instance or a service. The session ends with the transport at the latest. */
+  static async open(
+    transport: ApiTransport,
+    target: string,
+    route: DebugRoute,
+    query: URLSearchParams,
+  ): Promise<DebugClient> {
+    const path = `/v1/debug/${encodeURIComponent(inNamespace(await withFullKind(target), transport.namespace))}/${route}?${query}`;
+    const socket = await transport.openSocket(path, (webSocket) => new DebugSocket(webSocket));
+    return new DebugClient(socket, transport.ended);
+  }
+
+  /** Rejects with a `CodedError` if the session fails or breaks. */
+  async *output({ errors, opened }: DebugListener = {}): AsyncGenerator<Buffer> {
+    try {
+      for await (const bytes of this.#socket.frames) {
+        const frame = parseFrame(bytes);
+        if (frame?.type === 'output') yield frame.bytes;
+        else if (frame?.type === 'errors') await errors?.(frame.bytes);
+        else if (frame?.type === 'chosen') this.instance = frame.instance;
+        else if (frame?.type === 'opened') opened?.(frame.name);
+        else if (frame?.type === 'failed') throw this.#failure(frame);
+        else if (frame?.type === 'exited') {
+          this.exitCode = frame.exitCode;
+          return;
+        }
+      }
+    } finally {
+      this.close();
+    }
+    if (this.#ended.aborted) throw new Exit('interrupted');
+    throw new CodedError('unreachable', `the connection to ${this.instance} broke`);
+  }
+
+  /** Resolves at the end of the input, or of the session. Rejects if `input` does. */
+  async sendInput(input: AsyncIterable<Uint8Array>): Promise<void> {
+    for await (const bytes of input) {
+      for (const frame of dataFrames('input', bytes)) await this.#socket.send(frame);
+      if (!this.#socket.isOpen) return;
+    }
+    await this.#socket.send(END_OF_INPUT);
+  }
+
+  send(control: DebugControl): void {
+    void this.#socket.send(controlFrame(control));
+  }
+
+  close(): void {
+    this.#socket.terminate();
+  }
+
+  /** The general hints of some codes are about manifests or data directories. */
+  #failure({ code, problem }: Extract<DebugControl, { type: 'failed' }>): CodedError {
+    const { instance } = this;
+    const describe = `tendril describe instance ${instance}`;
+    if (code === 'instance_ended')
+      return new HintedError(code, instance, [], `See why: ${describe}`);
+    if (code === 'command_not_found')
+      return new HintedError(code, problem, [], 'Check its name, and install it on the node.');
+    if (code === 'disk_full') return new HintedError(code, problem, [], 'Free space on its node.');
+    if (code === 'not_found' || code === 'unreachable')
+      return new HintedError(code, `${instance}: ${problem}`, [], `Check it: ${describe}`);
+    return new CodedError(isErrorCode(code) ? code : 'unavailable', problem);
+  }
+}
+
+/** `svc/web` is `service/web` in the API. */
+async function withFullKind(target: string): Promise<string> {
+  if (!target.includes('/')) return target;
+  const { checkPrefix, nameOf } = await import('../../../cli/kinds.ts'); // it loads all schemas
+  checkPrefix(target, ['instance', 'service']);
+  const kind = (['instance', 'service'] as const).find((one) => nameOf(one, target) !== target);
+  return kind ? `${kind}/${nameOf(kind, target)}` : target;
+}
+
+/** Without a kind, a name that ends with a number is taken for an instance. */
+function inNamespace(target: string, namespace: string): string {
+  const [, kind = '', name = ''] = /^(instance\/|service\/)?(.*)$/s.exec(target) ?? [];
+  if (name.startsWith('parent:')) return target;
+  const isInstance = kind === '' ? /-\d+(\.\d+)*$/.test(name) : kind === 'instance/';
+  return kind + (isInstance ? fullId(name, namespace) : fullName(name, namespace));
+}

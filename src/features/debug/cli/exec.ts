@@ -1,0 +1,84 @@
+/** `tendril exec INSTANCE [-it] -- COMMAND` */
+import type { Command } from 'commander';
+import { withTransport } from '../../../cli/connect.ts';
+import { Exit } from '../../../cli/exit-codes.ts';
+import { addExamples } from '../../../cli/options.ts';
+import { reportError } from '../../../cli/report-error.ts';
+import type { Shell } from '../../../cli/shell.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { writeBytes } from '../../../formats/debug-frames.ts';
+import { terminalTypeSchema } from '../core/schema.ts';
+import { DebugClient } from './debug-client.ts';
+
+interface ExecFlags {
+  readonly stdin?: boolean;
+  readonly tty?: boolean;
+}
+
+/** As in shells and Docker. */
+const COMMAND_NOT_FOUND = 127;
+
+export function register(program: Command, shell: Shell): void {
+  const command = program
+    .command('exec')
+    .description(
+      'Runs a command in an instance, with its user, environment and limits, and ends with the exit code of the command. ' +
+        'The command is killed when this program ends (docs/how-to/debugging.md).',
+    )
+    .usage('[options] <name> -- <command...>')
+    .argument('<name>', 'instance, or service: then one of its ready instances')
+    .argument('<command...>', 'the program and its arguments; no shell interprets them')
+    .option('-i, --stdin', 'pass standard input to the command')
+    .option('-t, --tty', 'give the command a terminal');
+  addExamples(
+    command,
+    'tendril exec web-3 -- ls -l',
+    'tendril exec web -it -- sh',
+    'tendril exec db -i -- psql < dump.sql',
+  ).action(async (name: string, words: string[], flags: ExecFlags, called: Command) => {
+    const exitCode = await withTransport(shell, called, async (transport) => {
+      const session = await DebugClient.open(transport, name, 'exec', queryOf(shell, words, flags));
+      return attach(shell, session, flags);
+    }).catch((error: unknown) => {
+      if (!(error instanceof CodedError) || error.code !== 'command_not_found') throw error;
+      reportError(shell, error, '');
+      return COMMAND_NOT_FOUND;
+    });
+    if (exitCode !== 0) throw new Exit(exitCode);
+  });
+}
+
+function queryOf({ env, stdout }: Shell, words: readonly string[], flags: ExecFlags) {
+  const query = new URLSearchParams(words.map((word): [string, string] => ['command', word]));
+  if (flags.stdin) query.set('stdin', 'true');
+  if (flags.tty) query.set('terminal', terminalTypeSchema.safeParse(env.TERM).data ?? 'xterm');
+  if (flags.tty && stdout.rows) query.set('rows', String(stdout.rows));
+  if (flags.tty && stdout.columns) query.set('columns', String(stdout.columns));
+  return query;
+}
+
+/** Resolves to the exit code of the command. */
+async function attach(shell: Shell, session: DebugClient, flags: ExecFlags): Promise<number> {
+  const { stderr, stdin, stdout } = shell;
+  // In raw mode each key reaches the remote terminal, also Ctrl-C.
+  const setRawMode = (isRaw: boolean) => flags.stdin && flags.tty && stdin.setRawMode?.(isRaw);
+  const resize = (): void => {
+    const { columns, rows } = stdout;
+    if (rows && columns) session.send({ type: 'resize', rows, columns });
+  };
+  const opened = (): void => {
+    setRawMode(true);
+    // Reading fails when the command has ended first.
+    if (flags.stdin) session.sendInput(stdin).catch(() => session.close());
+  };
+  if (flags.tty) stdout.on('resize', resize);
+  try {
+    const errors = (bytes: Buffer) => writeBytes(stderr, bytes);
+    for await (const bytes of session.output({ opened, errors })) await writeBytes(stdout, bytes);
+    return session.exitCode;
+  } finally {
+    stdout.off('resize', resize);
+    setRawMode(false);
+    if (flags.stdin) stdin.destroy(); // it would keep this process running
+  }
+}

@@ -1,0 +1,60 @@
+/** Reads a local file or folder as the entries of an archive. */
+
+import { createReadStream } from 'node:fs';
+import { lstat, readdir, readlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { TarEntry } from '../../../formats/tar.ts';
+import type { UploadGuard } from '../../artifacts/cli/upload-guard.ts';
+import { copyFailure } from './copy-failure.ts';
+
+/** `path`: the name of `source` in the archive. Links stay links. */
+export async function* pack(
+  guard: UploadGuard,
+  source: string,
+  path: string,
+  skipped: (path: string, why: string) => void,
+): AsyncGenerator<TarEntry> {
+  try {
+    const found = await lstat(source);
+    const entry = {
+      ...{ path, mode: found.mode & 0o777, uid: 0, gid: 0, modifiedMs: found.mtimeMs },
+      ...{ bytes: 0, target: '', content: [] },
+    };
+    if (found.isFile())
+      yield {
+        ...entry,
+        kind: 'file',
+        bytes: found.size,
+        content: contentOf(guard, source, found.size),
+      };
+    else if (found.isSymbolicLink())
+      yield { ...entry, kind: 'symlink', target: await readlink(source) };
+    else if (found.isDirectory()) {
+      // The destination itself keeps its permissions.
+      if (path !== '.') yield { ...entry, kind: 'folder' };
+      for (const name of await readdir(source))
+        yield* pack(guard, join(source, name), `${path}/${name}`, skipped);
+    } else skipped(source, 'it is no file, folder or link');
+  } catch (error) {
+    throw copyFailure(error, source);
+  }
+}
+
+/** Exactly as many bytes as the header has announced, also if the file grows. */
+async function* contentOf(
+  guard: UploadGuard,
+  source: string,
+  bytes: number,
+): AsyncGenerator<Uint8Array> {
+  if (bytes === 0) return;
+  await guard.refuseConfigFile(source);
+  const file = createReadStream(source, { end: bytes - 1 });
+  try {
+    yield* guard.withoutTokens(source, file);
+  } catch (error) {
+    throw copyFailure(error, source);
+  }
+  if (file.bytesRead < bytes)
+    throw new CodedError('copy_failed', `${source} has shrunk during the copy`);
+}

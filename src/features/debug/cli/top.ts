@@ -1,0 +1,142 @@
+/** `tendril top [instances | nodes] [NAME]`, and `tendril top --history [KIND] [NAME]` */
+import { type Command, InvalidArgumentError } from 'commander';
+import { accept } from '../../../cli/api/accept.ts';
+import { cellContext } from '../../../cli/commands/get.ts';
+import { chooseNamespace, withTransport } from '../../../cli/connect.ts';
+import { routeInCluster } from '../../../cli/context/cluster-path.ts';
+import { findKind, parseKind } from '../../../cli/kinds.ts';
+import { addExamples, addOutputOption, type OutputFormat } from '../../../cli/options.ts';
+import { readableBytes, readableCpu, readablePercent } from '../../../cli/output/amounts.ts';
+import { type Column, gridOf } from '../../../cli/output/columns.ts';
+import { formatReadings } from '../../../cli/output/readings.ts';
+import { formatTable } from '../../../cli/output/table.ts';
+import { printable, type Shell } from '../../../cli/shell.ts';
+import { fullName, namespaceOfId, shortId, shortName } from '../../../core/base/namespaces.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { READINGS_PATH, readingsViewSchema } from '../../../core/model/views/readings-view.ts';
+import { TOP_PATH, type TopView, topViewSchema } from '../core/top.ts';
+
+const KINDS = ['instance', 'node'] as const;
+
+const HISTORY_KINDS = ['service', 'node', 'cluster'] as const;
+
+interface TopFlags {
+  readonly output: OutputFormat;
+  readonly history?: true;
+  readonly allNamespaces?: true;
+}
+
+/** In a cluster, each instance of the parent's service is a service: `parent:web-3`. */
+const OF_PARENT = /^parent:(.*)-[\d.]+$/;
+
+const instanceColumns: readonly Column<TopView['instances'][number]>[] = [
+  { head: 'NAME', cell: (use) => use.id },
+  { head: 'NODE', cell: (use) => use.node },
+  { head: 'CPU', cell: (use) => readableCpu(use.cpuMilli) },
+  { head: 'MEMORY', cell: (use) => readableBytes(use.memoryBytes) },
+];
+
+const nodeColumns: readonly Column<TopView['nodes'][number]>[] = [
+  { head: 'NAME', cell: (use) => use.name },
+  { head: 'CPU', cell: (use) => readableCpu(use.cpuMilli) },
+  { head: 'CPU%', cell: (use) => readablePercent(use.cpuMilli / (use.totalCpuMilli || 1)) },
+  { head: 'MEMORY', cell: (use) => readableBytes(use.memoryBytes) },
+  {
+    head: 'MEMORY%',
+    cell: (use) => readablePercent(use.memoryBytes / (use.totalMemoryBytes || 1)),
+  },
+];
+
+export function register(program: Command, shell: Shell): void {
+  const command = program
+    .command('top')
+    .description(
+      'Measures the CPU and the memory that instances or nodes use now, and lists the busiest first. ' +
+        'CPU is in cores, and 250m is a quarter of a core (docs/how-to/debugging.md).',
+    )
+    .argument('[kind]', 'instances (default) or nodes; can be left out before a name')
+    .argument('[name]', 'only this instance, service, node or cluster')
+    .option('-A, --all-namespaces', 'show the instances of all namespaces')
+    .option(
+      '--history',
+      'show the last day instead: of all nodes, or of one service, node or cluster',
+    );
+  addOutputOption(command, ['table', 'json']);
+  addExamples(
+    command,
+    'tendril top',
+    'tendril top nodes',
+    'tendril top web',
+    'tendril top --history cluster garching',
+  ).action(
+    async (written: string | undefined, second: string | undefined, flags: TopFlags, called) => {
+      const namespace = await chooseNamespace(shell, called);
+      if (flags.history)
+        return showHistory(shell, called, historyPathOf(written, second, namespace));
+      const first = written ?? 'instances';
+      const isName = second === undefined && !findKind(first, KINDS);
+      const kind = isName ? 'instance' : parseKind(first, KINDS);
+      const name = isName ? first : second;
+      const top = await withTransport(shell, called, async (transport) =>
+        accept(topViewSchema, await transport.json('GET', TOP_PATH)),
+      );
+      for (const other of top.unanswered)
+        shell.stderr.write(`warning: ${printable(`${other.name} is missing: ${other.reason}`)}\n`);
+      const isWanted = (...names: string[]) =>
+        names.some((one) => name === undefined || `${one}/`.startsWith(`${name}/`));
+      const print = <Use extends { cpuMilli: number; memoryBytes: number }>(
+        columns: readonly Column<Use>[],
+        uses: Use[],
+      ): void => {
+        uses.sort((a, b) => b.cpuMilli - a.cpuMilli || b.memoryBytes - a.memoryBytes);
+        if (uses.length === 0 && name !== undefined)
+          throw new CodedError('not_found', `a running ${kind} for ${name}`);
+        if (flags.output === 'json') shell.stdout.write(`${JSON.stringify(uses, null, 2)}\n`);
+        else if (uses.length === 0) shell.stderr.write(`You see no running ${kind}.\n`);
+        else shell.stdout.write(formatTable(gridOf(columns, uses, cellContext(shell, 'table'))));
+      };
+      const nodes = top.nodes.filter((use) => isWanted(use.name));
+      const instances = top.instances.filter((use) =>
+        isWanted(...namesOf(use, flags.allNamespaces ? null : namespace)),
+      );
+      if (kind === 'node') print(nodeColumns, nodes);
+      else print(instanceColumns, instances);
+    },
+  );
+}
+
+/** The names that select an instance. None if it is outside of `namespace`. */
+function namesOf(
+  { id, node, service }: TopView['instances'][number],
+  namespace: string | null,
+): string[] {
+  if (namespace !== null && namespaceOfId(id) !== namespace) return [];
+  const short = shortName(shortId(service.replace(OF_PARENT, '$1')));
+  return [id, shortId(id), node, service, short];
+}
+
+/** The parts of the name before its last one are clusters: `garching/n1`. */
+function historyPathOf(
+  first: string | undefined,
+  second: string | undefined,
+  namespace: string,
+): string {
+  if (first === undefined) return READINGS_PATH;
+  if (second === undefined && findKind(first, HISTORY_KINDS))
+    throw new InvalidArgumentError(`Expected a name: tendril top --history ${first} NAME`);
+  const kind = second === undefined ? 'service' : parseKind(first, HISTORY_KINDS);
+  const names = (second ?? first).split('/').map(encodeURIComponent);
+  const last = names.at(-1) ?? '';
+  const name = kind === 'service' ? fullName(last, namespace) : last;
+  return routeInCluster(names.slice(0, -1), `${READINGS_PATH}/${kind}s/${name}`);
+}
+
+async function showHistory(shell: Shell, command: Command, path: string): Promise<void> {
+  const view = await withTransport(shell, command, async (transport) =>
+    accept(readingsViewSchema, await transport.json('GET', path)),
+  );
+  if (command.opts<TopFlags>().output === 'json') shell.stdout.write(`${JSON.stringify(view)}\n`);
+  else if (view.series.cpuMilli.every((value) => value === null))
+    shell.stderr.write('There is no reading yet.\n');
+  else shell.stdout.write(formatReadings(view));
+}

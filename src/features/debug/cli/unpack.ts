@@ -1,0 +1,104 @@
+/**
+ * Writes the archive of an instance to the local disk. The instance and its node may be hostile.
+ *
+ *  M1. Nothing is written outside the target. No link is created or followed below it.
+ *  M2. A file replaces an older one only when it is complete.
+ */
+import { randomUUID } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { lstat, mkdir, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { dirname, join, resolve, sep } from 'node:path';
+import { HintedError } from '../../../cli/hinted-error.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { segmentsOf, type TarEntry } from '../../../formats/tar.ts';
+import { copyFailure } from './copy-failure.ts';
+
+/** Matches a part of a path that is not the name of one file. Windows has another separator. */
+const NO_NAME = sep === '/' ? /^\.\.$|\0/ : /^\.\.$|[\0\\:]/;
+
+/** Where the copy goes, as with cp. `name`: the last part of the path that the user has written. */
+export async function targetOf(cwd: string, destination: string, name: string): Promise<string> {
+  const written = resolve(cwd, destination);
+  const path = await realpath(written).catch(() => written);
+  if ((await stat(path).catch(() => null))?.isDirectory())
+    return name === '..' ? path : join(path, name);
+  if (destination.endsWith('/')) throw new CodedError('copy_failed', `${destination} is no folder`);
+  return path;
+}
+
+/** The first entry becomes `target`, whatever its name is. All others have to be below it. */
+export async function unpack(
+  entries: AsyncIterable<TarEntry>,
+  target: string,
+  skipped: (path: string, why: string) => void,
+): Promise<void> {
+  let top: readonly string[] | undefined;
+  for await (const entry of entries) {
+    const isFirst = top === undefined;
+    top ??= segmentsOf(entry.path);
+    let path = target;
+    try {
+      path = await localPath(target, top, entry.path);
+      if (entry.kind === 'folder') await makeFolder(path, entry.mode);
+      else if (entry.kind === 'file') await replaceFile(path, entry.content, entry.mode);
+      else if (entry.kind === 'hardlink')
+        await copyEarlierFile(await localPath(target, top, entry.target), path, entry.mode);
+      else if (isFirst) throw new CodedError('copy_failed', 'the source is no file or folder');
+      else skipped(entry.path, entry.kind === 'symlink' ? 'it is a link' : 'it is no file');
+    } catch (error) {
+      throw copyFailure(error, path);
+    }
+  }
+}
+
+/** Rejects unless the way to it leads only through real folders of the target (M1). */
+async function localPath(target: string, top: readonly string[], given: string): Promise<string> {
+  const segments = segmentsOf(given);
+  const below = segments.slice(top.length);
+  const isBelowTop = top.every((segment, at) => segments[at] === segment);
+  if (!isBelowTop || below.some((segment) => NO_NAME.test(segment)))
+    throw new HintedError(
+      'copy_failed',
+      `the archive names a path outside the copy: ${given}`,
+      [],
+      'The instance or its node may be compromised. Nothing was written outside the destination.',
+    );
+  let path = target;
+  for (const segment of below) {
+    await checkKind(path, 'folder');
+    path = join(path, segment);
+  }
+  return path;
+}
+
+async function checkKind(path: string, kind: 'file' | 'folder'): Promise<void> {
+  const found = await lstat(path);
+  if (!(kind === 'file' ? found.isFile() : found.isDirectory()))
+    throw new CodedError('copy_failed', `${path} on this machine exists, and is no ${kind}`);
+}
+
+async function exists(path: string): Promise<boolean> {
+  return (await lstat(path).catch(() => null)) !== null;
+}
+
+async function makeFolder(path: string, mode: number): Promise<void> {
+  if (await exists(path)) await checkKind(path, 'folder');
+  else await mkdir(path, (mode & 0o777) | 0o700);
+}
+
+async function copyEarlierFile(source: string, path: string, mode: number): Promise<void> {
+  await checkKind(source, 'file');
+  await replaceFile(path, createReadStream(source), mode);
+}
+
+/** The file never gets the setuid bit. */
+async function replaceFile(path: string, content: TarEntry['content'], mode: number) {
+  if (await exists(path)) await checkKind(path, 'file');
+  const draft = join(dirname(path), `.tendril-${randomUUID()}`);
+  try {
+    await writeFile(draft, content, { flag: 'wx', mode: mode & 0o777 });
+    await rename(draft, path);
+  } finally {
+    await rm(draft, { force: true });
+  }
+}

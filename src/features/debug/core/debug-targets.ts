@@ -1,0 +1,66 @@
+/** Chooses the instance for a debug session (ADR 0033). */
+import type { Scope } from '../../../core/access/principal.ts';
+import { scopeOfInstance, scopeOfName } from '../../../core/access/scopes.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { hasFeature } from '../../../core/model/features.ts';
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import { instanceView, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { parentKey } from '../../../services/reconcile/core/services.ts';
+
+export interface DebugTarget {
+  readonly instance: string;
+  readonly child: string;
+}
+
+/**
+ * `written`: an instance, or else a service. `instance/NAME` and `service/NAME` mean only that
+ * kind. What is not reachable for the user does not exist. Throws a `CodedError`.
+ */
+export function targetOfUser(
+  context: ViewContext,
+  written: string,
+  isReachable: (scope: Scope) => boolean = () => true,
+): DebugTarget {
+  const { instances, services } = context.state;
+  const [, kind, name = written] = /^(instance|service)\/(.*)$/.exec(written) ?? [];
+  const instance = kind === 'service' ? undefined : instances.get(name);
+  if (instance && isReachable(scopeOfInstance(name)))
+    return choose(context, [instance], `instance ${name}`);
+  // In a cluster, each instance of the parent's service is a service with another key.
+  const keys = services.has(name)
+    ? [name]
+    : [...services.values()].flatMap(({ key, service }) => (service === name ? key : []));
+  const named = keys.filter((key) => isReachable(scopeOfName(key)));
+  if (kind === 'instance' || named.length === 0)
+    throw new CodedError('not_found', `${kind ?? guessKind(name)} ${name}`);
+  const candidates = named.flatMap((key) => context.state.instancesOf(key));
+  return choose(context, candidates, `service ${name}`);
+}
+
+/** `assignment`: the id of the instance at the parent. Throws a `CodedError`. */
+export function targetOfParent(context: ViewContext, assignment: string): DebugTarget {
+  return choose(context, context.state.instancesOf(parentKey(assignment)), assignment);
+}
+
+function guessKind(name: string): string {
+  return /-\d+$/.test(name) ? 'instance' : 'service';
+}
+
+/** Prefers a ready instance. But users often want to see why no instance is ready. */
+function choose(
+  context: ViewContext,
+  candidates: readonly InstanceRecord[],
+  what: string,
+): DebugTarget {
+  const views = candidates.map((instance) => instanceView(instance, context));
+  const running = views.filter(({ state }) => state === 'RUNNING');
+  const chosen = running.find(({ ready }) => ready) ?? running[0];
+  if (!chosen?.child) {
+    const states = [...new Set(views.map(({ state }) => state))].join(', ') || 'no instances';
+    throw new CodedError('conflict', `${what} is not running (${states})`);
+  }
+  const { id, child } = chosen;
+  if (!hasFeature(context.observations.children.get(child)?.software ?? '', 'operations'))
+    throw new CodedError('node_unsuitable', `${child} has an older release; upgrade it first`);
+  return { instance: id, child };
+}

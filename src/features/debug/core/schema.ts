@@ -1,0 +1,96 @@
+/**
+ * Debug sessions: `exec`, `cp` and `port-forward` (ADR 0033). A client opens a WebSocket at the
+ * API, and each level opens a stream to the next one. docs/how-to/debugging.md describes the
+ * messages.
+ */
+
+import * as z from 'zod/mini';
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { RecordedAction } from '../../audit/core/schema.ts';
+
+/** The only paths at which a user may upgrade a connection. */
+export const DEBUG_PATH = /^\/v1\/(?:clusters\/[^/]+\/api\/)*debug\//;
+/** Marks a stream of a tunnel as a debug session. Contains its `DebugOrder`. */
+export const DEBUG_HEADER = 'tendril-debug';
+
+const text = z.string().check(z.regex(/^[^\0]*$/, 'must not contain a NUL character'));
+export const debugPathSchema = text.check(z.minLength(1));
+export const debugCommandSchema = z.array(text).check(z.minLength(1));
+export const terminalTypeSchema = z.string().check(z.regex(/^[\w.+-]{1,64}$/));
+
+const cells = z.int().check(z.minimum(1), z.maximum(65_535));
+const terminalSize = { rows: cells, columns: cells };
+const terminalSchema = z.object({ ...terminalSize, type: terminalTypeSchema });
+/** `type`: the value of `TERM`. */
+export type TerminalSpec = z.output<typeof terminalSchema>;
+export type TerminalSize = Omit<TerminalSpec, 'type'>;
+
+const debugActionSchema = z.discriminatedUnion('type', [
+  z.object({
+    type: z.literal('exec'),
+    command: debugCommandSchema,
+    hasInput: z.boolean(),
+    terminal: z.optional(terminalSchema),
+  }),
+  z.object({ type: z.literal('download'), path: debugPathSchema }),
+  /** `name`: what the copy is called if `path` is a folder. */
+  z.object({ type: z.literal('upload'), path: debugPathSchema, name: debugPathSchema }),
+  /** `port`: a name or a number. A dry run only checks that the instance has this port. */
+  z.object({ type: z.literal('forward'), port: z.optional(text), isDryRun: z.boolean() }),
+]);
+export type DebugAction = z.output<typeof debugActionSchema>;
+
+/** What an orchestrator asks of a child. `instance`: its id at this orchestrator. */
+export const debugOrderSchema = z.object({
+  instance: z.string(),
+  /** Who has asked for it, for events: `token k3x9`. */
+  actor: z.string().check(z.regex(/^[ -~]{1,400}$/)),
+  action: debugActionSchema,
+});
+export type DebugOrder = z.output<typeof debugOrderSchema>;
+
+export const debugControlSchema = z.discriminatedUnion('type', [
+  // Towards the node.
+  z.object({ type: z.literal('resize'), ...terminalSize }),
+  // In both directions.
+  z.object({ type: z.literal('heartbeat') }),
+  // Towards the client, in this order. A session ends with `exited` or `failed`.
+  z.object({ type: z.literal('chosen'), instance: z.string() }),
+  /** `name`: of an upload, the first part of each path in the archive. */
+  z.object({ type: z.literal('opened'), name: z.optional(z.string()) }),
+  z.object({ type: z.literal('exited'), exitCode: z.int().check(z.minimum(0), z.maximum(255)) }),
+  z.object({ type: z.literal('failed'), code: z.string(), problem: z.string() }),
+]);
+export type DebugControl = z.output<typeof debugControlSchema>;
+
+/** For an event. Viewers read events, and the arguments of a command may contain a secret. */
+export function describeAction(action: DebugAction): string {
+  const shown = (given: string) => given.replace(/\p{C}/gu, '?').slice(0, limits.reasonLength);
+  switch (action.type) {
+    case 'exec':
+      return `exec ${shown(programOf(action.command))}`;
+    case 'download':
+      return `cp from ${shown(action.path)}`;
+    case 'upload':
+      return `cp to ${shown(action.path)}`;
+    case 'forward':
+      return `port-forward to ${action.port ? `port ${shown(action.port)}` : 'the first port'}`;
+  }
+}
+
+export function auditedAs(action: DebugAction): Omit<RecordedAction, 'subject'> {
+  switch (action.type) {
+    case 'exec':
+      return { action: 'exec', details: { program: programOf(action.command) } };
+    case 'download':
+      return { action: 'cp', details: { from: action.path } };
+    case 'upload':
+      return { action: 'cp', details: { to: action.path } };
+    case 'forward':
+      return { action: 'port-forward', details: action.port ? { port: action.port } : {} };
+  }
+}
+
+function programOf(command: readonly string[]): string {
+  return command[0]?.split(/\s/, 1)[0] ?? '';
+}

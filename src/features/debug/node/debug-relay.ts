@@ -1,0 +1,143 @@
+/**
+ * The orchestrator's side of debug sessions (ADR 0033). It chooses the instance, records it,
+ * and passes the frames on over the tunnel to the child.
+ */
+
+import type { IncomingMessage } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { WebSocketServer } from 'ws';
+import { join } from '../../../adapters/streams/join.ts';
+import type { StreamRequest } from '../../../adapters/streams/tunnel.ts';
+import { isAllowed, type Principal, type Scope } from '../../../core/access/principal.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { refuseEntry } from '../../../core/orchestrator/access/host-requests.ts';
+import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import {
+  controlFrame,
+  failureFrame,
+  formatOrder,
+  parseOrder,
+  readFrames,
+  sendHeartbeat,
+  writeFrame,
+} from '../../../formats/debug-frames.ts';
+import { DebugSocket, SOCKET_OPTIONS } from '../../../formats/debug-socket.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Relay } from '../../../services/connections/node/relay.ts';
+import type { Sender } from '../../audit/core/schema.ts';
+import { type DebugTarget, targetOfParent, targetOfUser } from '../core/debug-targets.ts';
+import { auditedAs, DEBUG_HEADER, type DebugOrder, describeAction } from '../core/schema.ts';
+
+export interface DebugRelayComponents {
+  readonly clock: Clock;
+  readonly core: Pick<Orchestrator, 'viewContext'>;
+  readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'submit'>;
+  readonly relay: Pick<Relay, 'openStream'>;
+}
+
+/** Each connection of `port-forward` is a session. They share one event for this time. */
+const FORWARD_EVENT_MS = 60_000;
+
+export class DebugRelay {
+  readonly #components: DebugRelayComponents;
+  readonly #webSockets = new WebSocketServer({ ...SOCKET_OPTIONS, noServer: true });
+  /** The times of recent events about forwarded ports. */
+  readonly #forwards = new Map<string, number>();
+
+  constructor(components: DebugRelayComponents) {
+    this.#components = components;
+  }
+
+  /** Upgrades the request, or throws a `CodedError`. `order.instance`: as the user wrote it. */
+  serveUser(
+    request: IncomingMessage,
+    order: DebugOrder,
+    sender: Sender | undefined,
+    principal: Principal,
+  ): void {
+    const context = this.#context();
+    const isReachable = (scope: Scope) => isAllowed(principal, 'instances.exec', scope);
+    const target = targetOfUser(context, order.instance, isReachable);
+    // A forwarded port gives no more than a connection to the program.
+    const refusal =
+      order.action.type !== 'forward' && refuseEntry(context.state, principal, target.instance);
+    if (refusal) throw new CodedError(refusal.code, refusal.what, refusal.details);
+    this.#webSockets.handleUpgrade(request, request.socket, Buffer.alloc(0), (webSocket) => {
+      let stream: Duplex | undefined;
+      const user = new DebugSocket(webSocket, () => stream && sendHeartbeat(stream));
+      void user.send(controlFrame({ type: 'chosen', instance: target.instance }));
+      this.#open(target, order, sender)
+        .then((opened) => {
+          stream = opened;
+          if (user.isOpen) webSocket.once('close', () => reset(opened));
+          else reset(opened);
+          void passDown(user, opened);
+          return passUp(opened, user);
+        })
+        .catch((error: unknown) => user.send(failureFrame(codedOf(error, target.child))))
+        .finally(() => user.close());
+    });
+  }
+
+  /** Accepts at once, because only a frame can carry each kind of error. */
+  async serveParent(request: StreamRequest): Promise<void> {
+    const parent = request.accept();
+    try {
+      const order = parseOrder(request.headers[DEBUG_HEADER]);
+      const target = targetOfParent(this.#context(), order.instance);
+      const child = await this.#open(target, { ...order, actor: `${order.actor} of the parent` });
+      if (parent.destroyed) reset(child);
+      else join(parent, child);
+    } catch (error) {
+      await writeFrame(parent, failureFrame(codedOf(error, 'the node')));
+      parent.end().resume();
+    }
+  }
+
+  async #open(target: DebugTarget, order: DebugOrder, sender?: Sender): Promise<Duplex> {
+    const { child, instance } = target;
+    this.#record({ ...order, instance }, sender ?? { name: order.actor });
+    const headers = { [DEBUG_HEADER]: formatOrder({ ...order, instance }) };
+    return (await this.#components.relay.openStream(child, headers)).stream;
+  }
+
+  #record({ action, actor, instance }: DebugOrder, sender: Sender): void {
+    const { clock, driver } = this.#components;
+    const subject = `instance/${instance}`;
+    const message = `${describeAction(action)}, by ${actor}`;
+    if (action.type === 'forward') {
+      const nowMs = clock.elapsedMs();
+      for (const [key, atMs] of this.#forwards)
+        if (nowMs - atMs > FORWARD_EVENT_MS) this.#forwards.delete(key);
+      if (this.#forwards.has(subject + message)) return;
+      this.#forwards.set(subject + message, nowMs);
+    }
+    driver.recordEvent({ level: 'info', subject, message });
+    // The session does not wait for the log: operators need it most while the log has no quorum.
+    void driver.submit({ type: 'recordAction', subject, ...auditedAs(action) }, undefined, sender);
+  }
+
+  #context() {
+    const { clock, core } = this.#components;
+    return core.viewContext(clock.nowMs());
+  }
+}
+
+async function passDown(user: DebugSocket, stream: Duplex): Promise<void> {
+  for await (const frame of user.frames) await writeFrame(stream, frame);
+}
+
+async function passUp(stream: Duplex, user: DebugSocket): Promise<void> {
+  for await (const frame of readFrames(stream)) await user.send(frame);
+}
+
+/** Without an error, the other end would notice it only after it has read all input. */
+function reset(stream: Duplex): void {
+  stream.destroy(new Error('the client has gone'));
+}
+
+function codedOf(error: unknown, child: string): CodedError {
+  if (error instanceof CodedError) return error;
+  return new CodedError('unreachable', `the connection to ${child} broke`, [], error);
+}

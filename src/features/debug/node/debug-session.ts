@@ -1,0 +1,109 @@
+/** The node's end of one debug session: turns frames into input, and output into frames. */
+import { type Duplex, PassThrough } from 'node:stream';
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { CodedError } from '../../../core/model/errors.ts';
+import {
+  controlFrame,
+  type DataChannel,
+  dataFrames,
+  failureFrame,
+  parseFrame,
+  readFrames,
+  sendHeartbeat,
+  writeBytes,
+  writeFrame,
+} from '../../../formats/debug-frames.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { DebugControl, TerminalSize } from '../core/schema.ts';
+
+export class DebugSession {
+  readonly input = new PassThrough().on('error', () => undefined);
+  readonly #clock: Clock;
+  readonly #stream: Duplex;
+  readonly #ending = new AbortController();
+  #size: TerminalSize | undefined;
+  #resize: ((size: TerminalSize) => void) | undefined;
+
+  constructor(clock: Clock, stream: Duplex) {
+    this.#clock = clock;
+    this.#stream = stream;
+    // `#receive` does not notice this while it waits for a command that reads no input.
+    stream.once('close', () => this.#abort());
+    this.#receive()
+      .catch(() => stream.destroy())
+      .finally(() => this.#abort());
+  }
+
+  /** Aborts when the client has gone, and at the end of the session. */
+  get signal(): AbortSignal {
+    return this.#ending.signal;
+  }
+
+  onResize(resize: (size: TerminalSize) => void): void {
+    this.#resize = resize;
+    if (this.#size) resize(this.#size);
+  }
+
+  send(control: DebugControl): Promise<void> {
+    return writeFrame(this.#stream, controlFrame(control));
+  }
+
+  async write(channel: DataChannel, bytes: Uint8Array): Promise<void> {
+    for (const frame of dataFrames(channel, bytes)) await writeFrame(this.#stream, frame);
+  }
+
+  async writeOutput(output: AsyncIterable<Uint8Array>): Promise<void> {
+    for await (const bytes of output) await this.write('output', bytes);
+  }
+
+  async end(outcome: number | CodedError): Promise<void> {
+    this.#abort();
+    if (typeof outcome === 'number') await this.send({ type: 'exited', exitCode: outcome });
+    else await writeFrame(this.#stream, failureFrame(outcome));
+    this.#stream.end();
+  }
+
+  #abort(): void {
+    this.#ending.abort();
+    this.input.destroy();
+  }
+
+  /** A link that is cut gives no sign, so the first orchestrator sends heartbeats. */
+  async #receive(): Promise<void> {
+    const startTimer = () =>
+      this.#clock.startTimer(limits.debugSilenceMs, () => this.#stream.destroy());
+    let cancelTimer = startTimer();
+    try {
+      const chunks = this.#stream.iterator({ destroyOnReturn: false });
+      for await (const bytes of readFrames(chunks)) {
+        cancelTimer();
+        await this.#handle(bytes);
+        cancelTimer = startTimer();
+      }
+    } finally {
+      cancelTimer();
+    }
+  }
+
+  /** While the command reads nothing, no heartbeat arrives. Then only sending shows a cut link. */
+  async #passInput(bytes: Buffer): Promise<void> {
+    const startTimer = (): (() => void) =>
+      this.#clock.startTimer(limits.debugHeartbeatMs, () => {
+        sendHeartbeat(this.#stream);
+        cancelTimer = startTimer();
+      });
+    let cancelTimer = startTimer();
+    await writeBytes(this.input, bytes);
+    cancelTimer();
+  }
+
+  async #handle(bytes: Buffer): Promise<void> {
+    const frame = parseFrame(bytes);
+    if (frame?.type === 'input' && frame.bytes.length === 0) this.input.end();
+    else if (frame?.type === 'input') await this.#passInput(frame.bytes);
+    else if (frame?.type === 'resize') {
+      this.#size = frame;
+      this.#resize?.(frame);
+    }
+  }
+}

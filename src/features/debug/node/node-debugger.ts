@@ -1,0 +1,184 @@
+/** Serves `exec`, `cp`, `port-forward` and `top` on a node. Loaded at the first use (ADR 0033). */
+import { posix } from 'node:path';
+import { addAbortSignal } from 'node:stream';
+import { beginMachineUse } from '../../../adapters/os-meter/machine-use.ts';
+import { dialTcp } from '../../../adapters/streams/dial-tcp.ts';
+import type { StreamRequest } from '../../../adapters/streams/tunnel.ts';
+import { sleep } from '../../../async/sleep.ts';
+import { unreachable } from '../../../core/base/assert.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { Assignment } from '../../../core/model/messages/messages.ts';
+import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
+import { logDefect } from '../../../drivers/log-defect.ts';
+import { parseOrder } from '../../../formats/debug-frames.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import { DEBUG_HEADER, type DebugAction } from '../core/schema.ts';
+import { type NodeTop, TOP_INTERVAL_MS } from '../core/top.ts';
+import { DebugSession } from './debug-session.ts';
+import { archivesOf } from './instance-archives.ts';
+
+export interface NodeDebuggerComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly driver: Pick<AgentDriver, 'complete' | 'core' | 'runtime'>;
+}
+
+type Action<Type extends DebugAction['type']> = Extract<DebugAction, { type: Type }>;
+
+export class NodeDebugger {
+  readonly #components: NodeDebuggerComponents;
+
+  constructor(components: NodeDebuggerComponents) {
+    this.#components = components;
+  }
+
+  async serve(request: StreamRequest): Promise<void> {
+    const { clock, driver, logger } = this.#components;
+    const session = new DebugSession(clock, request.accept());
+    try {
+      const { action, instance } = parseOrder(request.headers[DEBUG_HEADER]);
+      // While it is being replaced, the last one is what runs.
+      const assignment = driver.core.assignmentsOf(instance).at(-1);
+      if (!assignment) throw instanceEnded();
+      await session.end(await this.#perform(session, assignment, action));
+    } catch (error) {
+      const isExpected = error instanceof CodedError;
+      if (!isExpected && !session.signal.aborted) logDefect(logger, error, 'a debug session');
+      await session.end(isExpected ? error : new CodedError('internal'));
+    }
+  }
+
+  async top(): Promise<NodeTop> {
+    const { clock, driver } = this.#components;
+    const machineUse = beginMachineUse();
+    const assignments = new Map(driver.core.assignments.map((one) => [one.id, one]));
+    const [instances] = await Promise.all([
+      Promise.all([...assignments.values()].map((assignment) => this.#useOf(assignment))),
+      sleep(clock, TOP_INTERVAL_MS),
+    ]);
+    return { machine: machineUse(), instances: instances.flat() };
+  }
+
+  /** Empty if the instance does not run. */
+  async #useOf({ id, spec }: Assignment): Promise<NodeTop['instances']> {
+    const { clock, driver } = this.#components;
+    const runtime = driver.runtime(spec.runtime);
+    const measure = () => runtime.measure(id).catch(() => null);
+    const before = await measure();
+    const beforeMs = clock.elapsedMs();
+    await sleep(clock, TOP_INTERVAL_MS);
+    const after = before && (await measure());
+    if (!before || !after) return [];
+    const cores = Math.max(0, after.cpuMs - before.cpuMs) / (clock.elapsedMs() - beforeMs);
+    return [{ id, cpuMilli: Math.round(1000 * cores), memoryBytes: after.memoryBytes }];
+  }
+
+  /** Resolves to the exit code. */
+  #perform(session: DebugSession, assignment: Assignment, action: DebugAction): Promise<number> {
+    switch (action.type) {
+      case 'exec':
+        return this.#execute(session, assignment, action);
+      case 'download':
+      case 'upload':
+        return this.#copy(session, assignment, action);
+      case 'forward':
+        return this.#forward(session, assignment, action);
+      default:
+        return unreachable(action);
+    }
+  }
+
+  async #execute(
+    session: DebugSession,
+    declared: Assignment,
+    { command, hasInput, terminal }: Action<'exec'>,
+  ): Promise<number> {
+    const { driver } = this.#components;
+    const { assignment, secrets } = driver.complete(declared);
+    const runtime = driver.runtime(assignment.spec.runtime);
+    const { input, signal } = session;
+    // A terminal would show the end of the input as Ctrl-D.
+    if (!hasInput && !terminal) input.end();
+    const writeErrors = (bytes: Uint8Array) => session.write('errors', bytes);
+    const streams = { input, terminal, writeErrors };
+    const running = await runtime.execute(assignment, { command, secrets, signal, streams });
+    if (running.resize) session.onResize(running.resize);
+    await session.send({ type: 'opened' });
+    await session.writeOutput(running.output);
+    const { exitCode, reason } = await running.exit;
+    // A terminal may report success when it is asked to end.
+    if (exitCode !== 0 || terminal) await this.#checkRunning(assignment);
+    if (exitCode === null) throw new CodedError('runtime_failed', reason);
+    return exitCode;
+  }
+
+  async #copy(
+    session: DebugSession,
+    declared: Assignment,
+    action: Action<'download' | 'upload'>,
+  ): Promise<number> {
+    const { driver } = this.#components;
+    const runtime = driver.runtime(declared.spec.runtime);
+    const { path } = action;
+    try {
+      const archives = await archivesOf(runtime, driver.complete(declared), session.signal);
+      if (action.type === 'download') {
+        await session.send({ type: 'opened' });
+        await session.writeOutput(archives.read(path));
+        return 0;
+      }
+      const isFolder = await archives.isFolder(path);
+      if (!isFolder && path.endsWith('/'))
+        throw new CodedError('copy_failed', `${path} is no folder`);
+      await session.send({ type: 'opened', name: isFolder ? action.name : posix.basename(path) });
+      await archives.write(isFolder ? path : posix.dirname(path), session.input);
+      return 0;
+    } catch (error) {
+      await this.#checkRunning(declared);
+      const isFull = error instanceof Error && /no space left on device/i.test(error.message);
+      throw isFull ? new CodedError('disk_full', `${path} in the instance is incomplete`) : error;
+    }
+  }
+
+  async #forward(
+    session: DebugSession,
+    assignment: Assignment,
+    { port, isDryRun }: Action<'forward'>,
+  ): Promise<number> {
+    const hostPort = this.#hostPortOf(assignment, port);
+    if (isDryRun) return 0;
+    const program = addAbortSignal(session.signal, await dialTcp('127.0.0.1', hostPort));
+    await session.send({ type: 'opened' });
+    session.input.pipe(program);
+    await session.writeOutput(program).catch((error: unknown) => {
+      throw new CodedError('unreachable', 'the program has reset the connection', [], error);
+    });
+    return 0;
+  }
+
+  /** Only declared ports: the others of this machine do not belong to the instance. */
+  #hostPortOf({ id, spec }: Assignment, wanted: string | undefined): number {
+    const endpoints = this.#components.driver.core.reports.get(id)?.endpoints ?? [];
+    const ports = spec.ports.flatMap(({ containerPort, name, protocol }) => {
+      const hostPort = endpoints.find((endpoint) => endpoint.name === name)?.port;
+      if (protocol !== 'tcp' || hostPort === undefined) return [];
+      return { name, hostPort, number: containerPort ?? hostPort };
+    });
+    const found = ports.find(
+      ({ name, number }) => wanted === undefined || [name, `${number}`].includes(wanted),
+    );
+    if (found) return found.hostPort;
+    const known = ports.map(({ name, number }) => `${name} (${number})`).join(', ') || 'none';
+    throw new CodedError('not_found', `TCP port${wanted ? ` ${wanted}` : ''}; it has ${known}`);
+  }
+
+  async #checkRunning({ id, spec }: Assignment): Promise<void> {
+    if ((await this.#components.driver.runtime(spec.runtime).measure(id)) === null)
+      throw instanceEnded();
+  }
+}
+
+function instanceEnded(): CodedError {
+  return new CodedError('instance_ended');
+}

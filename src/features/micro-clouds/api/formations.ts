@@ -1,0 +1,71 @@
+/** What free nodes ask their home about their cluster (features/micro-clouds/core/formation.ts). */
+import type { FastifyRequest } from 'fastify';
+import type { Api, FormationService, JoinService } from '../../../api/context.ts';
+import { authenticatedPeer } from '../../../api/membership.ts';
+import { outcomeSchema } from '../../../api/schemas.ts';
+import { joinResponseSchema } from '../../../core/model/messages/join.ts';
+import {
+  formationAnswerSchema,
+  formationProblemSchema,
+  foundRequestSchema,
+} from '../core/formation.ts';
+
+const tags = ['joining'];
+const errors = ['certificate_refused', 'not_a_member'] as const;
+
+export function formationRoutes(
+  api: Api,
+  admission: Pick<JoinService, 'peerOf'>,
+  formations: FormationService,
+): void {
+  const certified = (request: FastifyRequest) => authenticatedPeer(request, admission);
+  // Checked before the body, so that an unauthenticated client gets no details about it.
+  const onRequest = async (request: FastifyRequest) => void certified(request);
+
+  api.get(
+    '/v1/formation',
+    {
+      onRequest,
+      schema: {
+        operationId: 'getFormation',
+        summary: 'Returns the cluster to which the asking node belongs',
+        tags,
+        response: { 200: formationAnswerSchema },
+      },
+      config: { access: 'certificate', errors },
+    },
+    (request) => ({ formation: formations.formationOf(certified(request)) }),
+  );
+
+  api.post(
+    '/v1/formation/found',
+    {
+      onRequest,
+      schema: {
+        operationId: 'foundCluster',
+        summary: 'Adds the cluster that the asking node has founded',
+        tags,
+        body: foundRequestSchema,
+        response: { 200: joinResponseSchema },
+      },
+      config: { access: 'certificate', errors: [...errors, 'conflict'] },
+    },
+    (request) => formations.found(certified(request), request.body),
+  );
+
+  api.post(
+    '/v1/formation/problem',
+    {
+      onRequest,
+      schema: {
+        operationId: 'reportFormationProblem',
+        summary: 'Says why the asking node cannot join its cluster',
+        tags,
+        body: formationProblemSchema,
+        response: { 200: outcomeSchema },
+      },
+      config: { access: 'certificate', errors: [...errors, 'conflict'] },
+    },
+    (request) => formations.reportProblem(certified(request), request.body),
+  );
+}

@@ -1,0 +1,86 @@
+/** The requested changes of topologies, with their steps. */
+
+import { type Api, submit } from '../../../api/context.ts';
+import { dissolveBodySchema, list, nameParamsSchema, outcomeSchema } from '../../../api/schemas.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { operationViewSchema } from '../core/operation.ts';
+
+const tags = ['topologies'];
+
+const DECISIONS = {
+  promote: {
+    type: 'promoteTopology',
+    summary: 'Replaces the old clusters by those of the changed topology',
+  },
+  revert: { type: 'revertTopology', summary: 'Ends the new clusters, and keeps the old ones' },
+  orphan: { type: 'orphanTopology', summary: 'Deletes a topology, and keeps its clusters' },
+} as const;
+
+export function operationRoutes(api: Api): void {
+  for (const [word, { summary, type }] of Object.entries(DECISIONS))
+    api.post(
+      `/v1/topologies/:name/${word}`,
+      {
+        schema: {
+          ...{ operationId: type, summary, tags },
+          params: nameParamsSchema,
+          response: { 200: outcomeSchema },
+        },
+        config: { permission: 'topologies.write', errors: ['not_found', 'conflict'] },
+      },
+      (request) => submit(request, { type, name: request.params.name }),
+    );
+
+  api.post(
+    '/v1/topologies/:name/dissolve',
+    {
+      schema: {
+        ...{ operationId: 'dissolveTopology', tags },
+        summary: 'Deletes a topology with its clusters, also if their work has no other place',
+        params: nameParamsSchema,
+        body: dissolveBodySchema,
+        response: { 200: outcomeSchema },
+      },
+      config: { permission: 'topologies.write', errors: ['not_found', 'conflict'] },
+    },
+    (request) => {
+      const { force, stop } = request.body;
+      const { name } = request.params;
+      const options = { isForced: force, stopsWork: stop };
+      return submit(request, { type: 'dissolveTopology', name, ...options });
+    },
+  );
+
+  api.get(
+    '/v1/operations',
+    {
+      schema: {
+        operationId: 'listOperations',
+        summary: 'Lists the changes of topologies, oldest first',
+        tags,
+        response: { 200: list(operationViewSchema) },
+      },
+      config: { permission: 'topologies.read' },
+    },
+    ({ backend }) => ({ items: [...backend.operations()] }),
+  );
+
+  api.get(
+    '/v1/operations/:name',
+    {
+      schema: {
+        operationId: 'getOperation',
+        summary: 'Returns a change of a topology with its steps',
+        tags,
+        params: nameParamsSchema,
+        response: { 200: operationViewSchema },
+      },
+      config: { permission: 'topologies.read', errors: ['not_found'] },
+    },
+    ({ backend, params: { name } }) => {
+      const found = backend.operations().find(({ id }) => id === name);
+      if (!found) throw new CodedError('not_found', `operation ${name}`);
+      return found;
+    },
+  );
+}

@@ -1,0 +1,76 @@
+/** `tendril query -l SELECTOR --near LAT,LON` */
+import { type Command, InvalidArgumentError } from 'commander';
+import type { PoolAnswer } from '../../../api/schemas.ts';
+import { cellContext } from '../../../cli/commands/get.ts';
+import { withClient } from '../../../cli/connect.ts';
+import { addExamples, addOutputOption, selectorOption, wholeNumber } from '../../../cli/options.ts';
+import { freeNodeColumns, gridOf } from '../../../cli/output/columns.ts';
+import { formatTable } from '../../../cli/output/table.ts';
+import { printable, type Shell } from '../../../cli/shell.ts';
+import { parsePosition } from '../../../core/base/position.ts';
+
+interface QueryFlags {
+  readonly selector?: string;
+  readonly near?: string;
+  readonly all?: boolean;
+  readonly exact?: boolean;
+  readonly limit?: number;
+  readonly output: 'table' | 'wide' | 'json' | 'name';
+}
+
+export function register(program: Command, shell: Shell): void {
+  const command = program
+    .command('query')
+    .description(
+      'Lists the free nodes of the orchestrator, of which clusters can be formed (docs/how-to/micro-clouds.md).\n\n' +
+        'Each node has the labels os, arch, cores, memory, disk and gpu besides its own. ' +
+        'Amounts compare as amounts.',
+    )
+    .option(
+      '-l, --selector <labels>',
+      'filter by labels, for example arch=arm64,memory>=2GB',
+      checked,
+    )
+    .option('--near <lat,lon>', 'show the nearest nodes first', position)
+    .option('--all', 'include the free nodes of all clusters below')
+    .option('--exact', 'only nodes that have no other labels than those in the selector')
+    .option('--limit <n>', 'show at most this many nodes', wholeNumber);
+  addOutputOption(command, ['table', 'wide', 'json', 'name']);
+  addExamples(
+    command,
+    "tendril query -l 'os=linux,memory>=2GB'",
+    "tendril query -l 'gpu,arch in (amd64,arm64)' --near 45.46,9.19 --limit 3 -o name",
+  ).action(async ({ output, ...query }: QueryFlags, called: Command) => {
+    const answer = await withClient(shell, called, (client) => client.pool(query));
+    shell.stdout.write(formatNodes(answer, output, shell));
+    if (answer.items.length === 0 && output !== 'json') shell.stderr.write(explainNone(answer));
+    for (const { cluster, reason } of answer.unanswered)
+      shell.stderr.write(
+        `warning: the free nodes of ${cluster} are missing: ${printable(reason)}\n`,
+      );
+  });
+}
+
+function checked(text: string): string {
+  selectorOption(text);
+  return text;
+}
+
+function position(text: string): string {
+  if (parsePosition(text)) return text;
+  throw new InvalidArgumentError('Expected LATITUDE,LONGITUDE, for example 48.25,11.65.');
+}
+
+function formatNodes(answer: PoolAnswer, output: QueryFlags['output'], shell: Shell): string {
+  const { items } = answer;
+  if (output === 'json') return `${JSON.stringify(answer, null, 2)}\n`;
+  if (output === 'name') return items.map(({ name }) => `node/${name}\n`).join('');
+  if (items.length === 0) return '';
+  return formatTable(gridOf(freeNodeColumns, items, cellContext(shell, output)));
+}
+
+function explainNone({ nearest }: PoolAnswer): string {
+  if (nearest === null)
+    return 'There are no free nodes.\n  hint: tendril token create --role free, then tendril up --join on each machine\n';
+  return `No free node matches. The nearest is ${nearest.name}. It lacks ${printable(nearest.lacks.join(', '))}.\n`;
+}

@@ -1,0 +1,38 @@
+/** `tendril topology promote | revert` */
+import type { Command } from 'commander';
+import { withClient } from '../../../cli/connect.ts';
+import { fullNameIn } from '../../../cli/namespaces.ts';
+import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/options.ts';
+import type { Shell } from '../../../cli/shell.ts';
+
+const VERBS = {
+  promote: 'Replaces the old clusters by those of the new topology, of which some run beside them.',
+  revert: 'Ends the new clusters that run beside the old ones. The old topology stays.',
+} as const;
+
+export function register(program: Command, shell: Shell): void {
+  const group = program
+    .command('topology')
+    .description('Decides about a changed topology with the strategy `canary`.');
+  for (const verb of ['promote', 'revert'] as const) {
+    const command = group
+      .command(verb)
+      .description(VERBS[verb])
+      .argument('<topology>', 'name of the topology');
+    addWaitOptions(command, 'its clusters are ready');
+    addExamples(command, `tendril topology ${verb} milan --wait`).action(
+      async (written: string, flags: WaitFlags, called: Command) => {
+        await withClient(shell, called, async (client) => {
+          const name = fullNameIn(client, 'topology', written);
+          await client.decideOnTopology(name, verb);
+          if (flags.wait) {
+            const { waitForTopologies } = await import('./wait-topologies.ts');
+            const options = { timeoutMs: flags.timeout, until: 'running' } as const;
+            await waitForTopologies(client, shell, [name], options);
+          }
+          shell.stdout.write(`topology/${name} ${flags.wait ? 'is ready' : `${verb}s`}\n`);
+        });
+      },
+    );
+  }
+}

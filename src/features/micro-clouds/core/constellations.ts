@@ -1,0 +1,81 @@
+/**
+ * Converts a topology file of constellations (c12s, section 5.2.2, listing 5.4) to a Topology. The
+ * labels of the payload are those of all nodes. A node with labels of its own has only these.
+ */
+import * as z from 'zod/mini';
+import { toName } from '../../../core/base/ids.ts';
+import { boundedString } from '../../../core/base/length-checks.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { labelsSchema } from '../../../core/model/labels.ts';
+import { durationSchema } from '../../../core/model/spec/fields.ts';
+import { API_VERSION } from '../../../core/model/spec/service.ts';
+
+const text = boundedString(limits.labelValueLength).check(
+  z.minLength(1),
+  z.regex(/[A-Za-z0-9]/, 'a name has at least one letter or digit'),
+);
+const selector = z.optional(z.strictObject({ labels: labelsSchema }));
+const machine = z.nullable(z.strictObject({ name: z.optional(text), selector }));
+
+/** Every key of a cluster but `retention` is the id of a machine. */
+const cluster = z.catchall(
+  z.object({ retention: z.optional(z.strictObject({ period: durationSchema })) }),
+  machine,
+);
+
+export const constellationsFileSchema = z.strictObject({
+  constellations: z.strictObject({
+    version: z.literal('v1', 'expected v1'),
+    kind: z.literal('Topology', 'expected Topology'),
+    metadata: z.optional(
+      z.strictObject({
+        taskName: z.optional(z.string()),
+        queue: z.optional(text),
+        // The files of the authors have these two; namespaces do not exist here.
+        namespace: z.optional(z.string()),
+        forceNamespaceQueue: z.optional(z.boolean()),
+      }),
+    ),
+    payload: z.strictObject({
+      name: text,
+      selector,
+      topology: z.record(text, z.record(text, cluster)),
+    }),
+  }),
+});
+type ConstellationsFile = z.output<typeof constellationsFileSchema>;
+
+export function isConstellationsFile(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && 'constellations' in value;
+}
+
+/** Returns a manifest, which still has to be checked. */
+export function topologyFromConstellations({ constellations }: ConstellationsFile): unknown {
+  const { metadata, payload } = constellations;
+  const labels = payload.selector?.labels ?? {};
+  const regions = mapNamed(payload.topology, (clusters) =>
+    mapNamed(clusters, ({ retention, ...machines }) => ({
+      labels,
+      ...(retention && { retention: retention.period }),
+      nodes: mapNamed(machines, (machine) => ({
+        ...(machine?.name !== undefined && { name: toName(machine.name) }),
+        ...(machine?.selector && { labels: machine.selector.labels }),
+      })),
+    })),
+  );
+  return {
+    apiVersion: API_VERSION,
+    kind: 'Topology',
+    metadata: { name: toName(payload.name), labels },
+    spec: { regions, ...(metadata?.queue !== undefined && { queue: toName(metadata.queue) }) },
+  };
+}
+
+function mapNamed<From, To>(
+  record: Readonly<Record<string, From>>,
+  convert: (value: From) => To,
+): Record<string, To> {
+  return Object.fromEntries(
+    Object.entries(record).map(([name, value]) => [toName(name), convert(value)]),
+  );
+}

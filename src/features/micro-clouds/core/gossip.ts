@@ -1,0 +1,22 @@
+/** What the members of a formed cluster need for their gossip (ADR 0026). */
+import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { nameSchema } from '../../../core/model/spec/service.ts';
+
+/** As `192.0.2.7:7443` or `[2001:db8::7]:7443`. */
+export const gossipAddressSchema = boundedString(limits.addressLength).check(
+  z.regex(/^[^\s/?#@]+:\d{1,5}$/),
+);
+
+export const gossipSettingsSchema = z.strictObject({
+  /** Of two keys, the one with the higher number is newer. */
+  keyNumber: z.int().check(z.minimum(1), z.maximum(2 ** 32 - 1)),
+  /** Sealed to the key of the receiver. The orchestrator adds it when it sends the message. */
+  sealedKey: z.optional(boundedString(limits.pemBytes)),
+  /** Empty: the members stop their gossip. */
+  members: z
+    .array(z.strictObject({ name: nameSchema, address: z.nullable(gossipAddressSchema) }))
+    .check(maxItems(limits.formationMembers)),
+});
+export type GossipSettings = z.output<typeof gossipSettingsSchema>;

@@ -1,0 +1,68 @@
+/**
+ * Decides how many nodes a cluster should have, from its load and its ScalingPolicy.
+ *
+ * A cluster does not flap: with the same work, it never grows again after it has shrunk. It shrinks
+ * only if the other nodes stay well below the upper limit, even if the largest ones leave.
+ */
+import type { Summary } from '../../../../../core/model/messages/summary.ts';
+import { LOAD_RESOURCES, type ScalingPolicySpec } from './schema.ts';
+
+/** In percent. */
+export type ClusterLoad = Readonly<Record<(typeof LOAD_RESOURCES)[number], number>>;
+
+export type ScalingRules = Pick<ScalingPolicySpec, 'min' | 'max' | 'up' | 'down' | 'step'>;
+
+export interface CountChoice {
+  /** The present number: nothing changes. */
+  readonly count: number;
+  readonly reason: string;
+  /** The choice has to stay the same for this time. */
+  readonly afterMs: number;
+}
+
+/** After a shrink, each load is at most this part of the upper limit. */
+const HEADROOM = 0.8;
+/** A number outside of the bounds needs no further proof. */
+const BOUNDS_AFTER_MS = 10_000;
+
+/**
+ * What instances have reserved, or what the CPUs measure if that is more. `fewer`: how many nodes
+ * leave. They may be the largest ones.
+ */
+export function loadOf({ free, groups, load, total }: Summary, fewer = 0): ClusterLoad {
+  const percentOf = (used: number, resource: 'cpuMilli' | 'memoryBytes') => {
+    const largest = Math.max(0, ...groups.map((group) => group.largest[resource]));
+    const left = total[resource] - fewer * largest;
+    return left > 0 ? (100 * used) / left : Number.POSITIVE_INFINITY;
+  };
+  const reservedCpu = total.cpuMilli - free.cpuMilli;
+  return {
+    cpu: percentOf(Math.max(reservedCpu, load * total.cpuMilli), 'cpuMilli'),
+    memory: percentOf(total.memoryBytes - free.memoryBytes, 'memoryBytes'),
+  };
+}
+
+/** `count`: how many nodes are selected now. */
+export function chooseCount(rules: ScalingRules, count: number, summary: Summary): CountChoice {
+  const { down, max, min, step, up } = rules;
+  const stay = (reason: string): CountChoice => ({ count, reason, afterMs: 0 });
+  if (count < min) return { count: min, reason: `min is ${min}`, afterMs: BOUNDS_AFTER_MS };
+  if (count > max) return { count: max, reason: `max is ${max}`, afterMs: BOUNDS_AFTER_MS };
+  const load = loadOf(summary);
+  const busy = LOAD_RESOURCES.find((resource) => load[resource] > up[resource]);
+  if (busy) {
+    const reason = `${busy} is at ${Math.round(load[busy])}%, above ${up[busy]}%`;
+    return count === max
+      ? stay(`${reason}, but max is ${max}`)
+      : { count: Math.min(count + step, max), reason, afterMs: up.for };
+  }
+  const used = LOAD_RESOURCES.find((resource) => load[resource] >= down[resource]);
+  if (used) return stay(`${used} is at ${Math.round(load[used])}%, between both limits`);
+  if (count === min) return stay(`the load is low, but min is ${min}`);
+  for (let next = Math.max(count - step, min); next < count; next += 1) {
+    const after = loadOf(summary, count - next);
+    if (LOAD_RESOURCES.every((resource) => after[resource] <= HEADROOM * up[resource]))
+      return { count: next, reason: 'the load is low', afterMs: down.for };
+  }
+  return stay('the load is low, but would be too high with fewer nodes');
+}

@@ -1,0 +1,22 @@
+import { formatLabels, type KindColumn } from '../../../../../core/kinds/kind.ts';
+import type { ScalingPolicyView } from './schema.ts';
+
+export const scalingPolicyColumns: readonly KindColumn<ScalingPolicyView>[] = [
+  { head: 'CLUSTER', value: ({ spec }) => spec.cluster },
+  {
+    head: 'NODES',
+    value: ({ nodes, spec }) => `${nodes ?? '-'} (${spec.min} to ${spec.max})`,
+  },
+  {
+    head: 'LOAD',
+    value: ({ load }) => (load ? `cpu ${load.cpu}%, memory ${load.memory}%` : ''),
+  },
+  { head: 'REASON', value: ({ reason }) => ({ reason }) },
+  { head: 'LAST CHANGE', wide: true, value: ({ lastChange }) => describeChange(lastChange) },
+  { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
+  { head: 'AGE', value: ({ createdAtMs }) => ({ sinceMs: createdAtMs }) },
+];
+
+function describeChange(change: ScalingPolicyView['lastChange']): string {
+  return change ? `${change.operation} (${change.state}): ${change.message}` : '';
+}

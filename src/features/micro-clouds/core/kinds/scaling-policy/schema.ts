@@ -1,0 +1,115 @@
+/** A ScalingPolicy: a formed cluster gets more nodes of the pool, or fewer, as its load demands. */
+import * as z from 'zod/mini';
+import { DURATION_PATTERN, parseDurationMs } from '../../../../../core/base/duration.ts';
+import { boundedString } from '../../../../../core/base/length-checks.ts';
+import { limits } from '../../../../../core/base/limits/limits.ts';
+import { labelsSchema } from '../../../../../core/model/labels.ts';
+import { metadataSchema } from '../../../../../core/model/names.ts';
+import { parseSelector } from '../../../../../core/model/selector.ts';
+import { percentSchema, quantity } from '../../../../../core/model/spec/fields.ts';
+import { API_VERSION } from '../../../../../core/model/spec/service.ts';
+import { OPERATION_STATES } from '../../operation.ts';
+
+/** The resources whose load decides. */
+export const LOAD_RESOURCES = ['cpu', 'memory'] as const;
+
+const clusterSchema = boundedString(200).check(
+  z.regex(/^[^/]+\/[^/]+\/[^/]+$/, 'expected TOPOLOGY/REGION/CLUSTER, for example milan/north/m1'),
+);
+
+const countSchema = z.int().check(z.minimum(1), z.maximum(limits.formationMembers));
+
+/** Shorter times would follow every peak. */
+const windowSchema = quantity(
+  parseDurationMs,
+  DURATION_PATTERN,
+  'a duration such as 5m, at least 10s',
+  10_000,
+  limits.scalingWindowMs,
+);
+
+function thresholdSchema(cpu: number, memory: number, windowMs: number) {
+  return z.prefault(
+    z.strictObject({
+      cpu: z._default(percentSchema, cpu),
+      memory: z._default(percentSchema, memory),
+      for: z._default(windowSchema, windowMs),
+    }),
+    {},
+  );
+}
+
+const scalingPolicySpecSchema = z
+  .strictObject({
+    cluster: clusterSchema,
+    /** The bounds of `count`: how many nodes are selected for the cluster. */
+    min: countSchema,
+    max: countSchema,
+    /** The cluster grows if any load is above this for so long. */
+    up: thresholdSchema(75, 80, 120_000),
+    /** It shrinks if all loads are below this for so long. */
+    down: thresholdSchema(30, 40, 900_000),
+    /** The most nodes that one change adds or removes. */
+    step: z._default(countSchema, 1),
+    /** Nodes with these labels join first and leave last. */
+    prefer: z._default(boundedString(limits.selectorLength), ''),
+  })
+  .check((context) => {
+    const { down, max, min, prefer, up } = context.value;
+    const refuse = (path: string[], message: string) =>
+      context.issues.push({ code: 'custom', path, message, input: context.value });
+    if (min > max) refuse(['min'], `must not be above max, which is ${max}`);
+    for (const resource of LOAD_RESOURCES)
+      if (down[resource] >= up[resource])
+        refuse(['down', resource], `must be below up.${resource}, which is ${up[resource]}%`);
+    const selector = parseSelector(prefer);
+    if (!selector.ok) refuse(['prefer'], selector.error);
+  });
+export type ScalingPolicySpec = z.output<typeof scalingPolicySpecSchema>;
+
+export const scalingPolicySchema = z.strictObject({
+  apiVersion: z.literal(API_VERSION),
+  kind: z.literal('ScalingPolicy'),
+  metadata: metadataSchema,
+  spec: scalingPolicySpecSchema,
+});
+
+const percent = z.number();
+const writtenThresholdSchema = z.strictObject({
+  cpu: z.string(),
+  memory: z.string(),
+  for: z.string(),
+});
+
+export const scalingPolicyViewSchema = z.strictObject({
+  name: z.string(),
+  labels: labelsSchema,
+  createdAtMs: z.number(),
+  updatedAtMs: z.number(),
+  /** How many nodes are selected for the cluster now. null: there is no such cluster. */
+  nodes: z.nullable(z.int()),
+  /** null: it is not known. */
+  load: z.nullable(z.strictObject({ cpu: percent, memory: percent })),
+  /** Why the number stays as it is, or what would change it. */
+  reason: z.string(),
+  /** The last operation that changed the number. null: none is remembered. */
+  lastChange: z.nullable(
+    z.strictObject({
+      operation: z.string(),
+      state: z.enum(OPERATION_STATES),
+      atMs: z.number(),
+      message: z.string(),
+    }),
+  ),
+  /** As in a manifest. */
+  spec: z.strictObject({
+    cluster: z.string(),
+    min: z.int(),
+    max: z.int(),
+    up: writtenThresholdSchema,
+    down: writtenThresholdSchema,
+    step: z.int(),
+    prefer: z.optional(z.string()),
+  }),
+});
+export type ScalingPolicyView = z.output<typeof scalingPolicyViewSchema>;

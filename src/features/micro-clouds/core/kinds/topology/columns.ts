@@ -1,0 +1,20 @@
+import type { KindColumn } from '../../../../../core/kinds/kind.ts';
+import { formatLabels } from '../../../../../core/kinds/kind.ts';
+import type { TopologyView } from './schema.ts';
+
+export const topologyColumns: readonly KindColumn<TopologyView>[] = [
+  { head: 'STATE', value: ({ phase }) => ({ state: phase }) },
+  {
+    head: 'CLUSTERS',
+    value: ({ clusters }) =>
+      `${clusters.filter(({ state }) => state === 'ready').length}/${clusters.length}`,
+  },
+  {
+    head: 'NODES',
+    value: ({ clusters }) => String(clusters.reduce((sum, { nodes }) => sum + nodes.length, 0)),
+  },
+  { head: 'REASON', value: ({ reason }) => ({ reason }) },
+  { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
+  { head: 'OPERATION', wide: true, value: ({ operation }) => operation },
+  { head: 'AGE', value: ({ createdAtMs }) => ({ sinceMs: createdAtMs }) },
+];

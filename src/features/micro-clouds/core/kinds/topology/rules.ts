@@ -1,0 +1,144 @@
+/** What applying and deleting a Topology does to the state. The leader then forms its clusters. */
+import { isEqual } from '../../../../../core/base/equal.ts';
+import { limits } from '../../../../../core/base/limits/limits.ts';
+import { shortName } from '../../../../../core/base/namespaces.ts';
+import { ok, refused } from '../../../../../core/base/result.ts';
+import type { Declaration, ResourceRules } from '../../../../../core/kinds/kind.ts';
+import { DEFAULT_QUEUE } from '../../../../../core/model/operation-limits.ts';
+import type { RequestAnswer } from '../../../../../core/orchestrator/state/changes.ts';
+import type { RequestHandler } from '../../../../../core/orchestrator/state/request-handler.ts';
+import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
+import { isOpen } from '../../orchestrator/formation-records.ts';
+import {
+  beginOperation,
+  type ChangeContext,
+  endOperation,
+} from '../../orchestrator/topology-operations.ts';
+import type { TopologySpec } from '../../topology.ts';
+
+const KIND = 'Topology';
+
+export const topologyRules: ResourceRules<TopologySpec> = {
+  apply: (state, declaration, atMs, changes) =>
+    findRefusal(state, declaration) ?? change({ atMs, changes, state }, declaration),
+
+  delete(state, name, atMs, changes): RequestAnswer {
+    const context = { atMs, changes, state };
+    const present = state.resource(KIND, name);
+    if (!present) return refused({ code: 'not_found', what: `topology ${name}`, details: [] });
+    const last = state.formations.operationOf(name);
+    if (last && isOpen(last)) {
+      if (last.action === 'dissolve') return ok({ effect: 'unchanged', name });
+      endOperation(context, last, { state: 'FAILED', reason: 'the topology was deleted' });
+    }
+    beginOperation(context, { action: 'dissolve', topology: name }, present);
+    changes.event(`topology/${name}`, 'ends: its nodes return to the pool');
+    return ok({ effect: 'deleted', name });
+  },
+};
+
+export const dissolveTopology: RequestHandler<'dissolveTopology'> = (
+  state,
+  { name, stopsWork },
+  changes,
+  atMs,
+) => {
+  const answer = topologyRules.delete(state, name, atMs, changes);
+  const operation = state.formations.operationOf(name);
+  if (answer.ok && stopsWork && operation?.action === 'dissolve')
+    state.formations.putOperation({ ...operation, stopsWork });
+  return answer;
+};
+
+/**
+ * The topologies of one request are changed by one operation each, which succeed or fail together.
+ * If one is refused, none is applied.
+ */
+export const applyTopologies: RequestHandler<'applyTopologies'> = (
+  state,
+  { items },
+  changes,
+  atMs,
+) => {
+  for (const item of items) {
+    const refusal = findRefusal(state, item as Declaration<TopologySpec>);
+    if (refusal) return refusal;
+  }
+  const effects = items.map((item) => {
+    const answer = change({ atMs, changes, state }, item as Declaration<TopologySpec>);
+    return answer.ok ? answer.value.effect : 'unchanged';
+  });
+  const { formations } = state;
+  const begun = items.flatMap(({ name }, index) => {
+    const operation = effects[index] === 'unchanged' ? undefined : formations.operationOf(name);
+    return operation?.state === 'PENDING' ? [operation] : [];
+  });
+  const together = begun.map(({ id }) => id);
+  for (const operation of begun) formations.putOperation({ ...operation, together });
+  return ok({ effect: 'changed', name: items.map(({ name }) => name).join(', '), effects });
+};
+
+function isSameAsBefore(state: OrchestratorState, { name, spec }: Declaration<TopologySpec>) {
+  const present = state.resource(KIND, name);
+  const last = state.formations.operationOf(name);
+  // After a failure, the user applies the same topology to try again.
+  const hasFailed = last?.state === 'FAILED';
+  const isEnding = last?.action === 'dissolve' && isOpen(last);
+  return present !== undefined && isEqual(present.spec, spec) && !hasFailed && !isEnding;
+}
+
+/** Null: it can be applied. */
+function findRefusal(
+  state: OrchestratorState,
+  declaration: Declaration<TopologySpec>,
+): RequestAnswer | null {
+  const { labels, name, spec } = declaration;
+  const { formations } = state;
+  const present = state.resource(KIND, name);
+  const last = formations.operationOf(name);
+  const isSame = isSameAsBefore(state, declaration);
+  if (isSame && isEqual(present?.labels, labels)) return null;
+  // Until an operation has ended, nothing else changes the clusters.
+  if (last && isOpen(last))
+    return last.action === 'dissolve'
+      ? refuse(`operation ${last.id} is deleting ${name}; apply it again after its end`)
+      : refuse(`operation ${last.id} is changing ${name}; wait for its end, or delete it`);
+  if (!isSame && formations.goals.get(name)?.beforeCanary)
+    return refuse(`${name} has canaries that wait; promote or revert them first`);
+  if (shortName(spec.queue) !== DEFAULT_QUEUE && !state.resource('Queue', spec.queue)) {
+    const message = `there is no queue ${spec.queue}`;
+    const details = [{ field: 'spec.queue', message }];
+    return refused({ code: 'invalid_manifest', what: message, details });
+  }
+  return present || state.resourcesOf(KIND).length < limits.topologies
+    ? null
+    : refused({
+        code: 'limit_reached',
+        what: `${limits.topologies} topologies in one orchestrator`,
+        details: [],
+      });
+}
+
+function change(context: ChangeContext, declaration: Declaration<TopologySpec>): RequestAnswer {
+  const { atMs, changes, state } = context;
+  const { labels, name, spec } = declaration;
+  const present = state.resource(KIND, name);
+  const isSame = isSameAsBefore(state, declaration);
+  const goal = state.formations.goals.get(name);
+  const isOrphaned = goal?.orphanedAtMs !== undefined;
+  if (isSame && !isOrphaned && isEqual(present?.labels, labels))
+    return ok({ effect: 'unchanged', name });
+  const createdAtMs = present?.createdAtMs ?? atMs;
+  state.putResource({ kind: KIND, name, labels, spec, createdAtMs, updatedAtMs: atMs });
+  changes.changedResources.add(`${KIND}/${name}`);
+  const effect = present ? 'changed' : 'created';
+  changes.event(`topology/${name}`, isOrphaned ? 'owns its clusters again' : effect);
+  if (isOrphaned) state.formations.putGoal(name, { ...goal, orphanedAtMs: undefined });
+  if (!isSame)
+    beginOperation(context, { action: present ? 'change' : 'form', topology: name }, present);
+  return ok({ effect, name });
+}
+
+function refuse(what: string): RequestAnswer {
+  return refused({ code: 'conflict', what, details: [] });
+}

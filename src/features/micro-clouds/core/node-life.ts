@@ -1,0 +1,297 @@
+/**
+ * A node with a home decides where it works (ADR 0025). It is free, or it works in the cluster of
+ * the last formation that it was sent. `features/micro-clouds/node/pool-node.ts` carries out the
+ * effects.
+ *
+ * Invariants:
+ *  M3. The node works for one orchestrator at a time: one part runs, or none during a change.
+ *  M6. The node leaves its home only once its cluster has admitted it. It changes to another
+ *      cluster by way of its home.
+ *  M7. It obeys the highest number that it has seen. Only its home can send a lower one, because
+ *      the home may have been restored from a backup.
+ */
+import { unreachable } from '../../../core/base/assert.ts';
+import { backOffMs } from '../../../core/base/back-off.ts';
+import { type Formation, isNewer } from './formation.ts';
+import { type ClusterPart, isSameMember, isSamePart, type NodePart, partOf } from './node-part.ts';
+
+export type NodeLifeInput =
+  /** The first input. Null: the node has never belonged to a cluster, or is at home again. */
+  | { readonly type: 'restored'; readonly formation: Formation | null }
+  /** From the home while the node is free, otherwise from its cluster. */
+  | { readonly type: 'formationReceived'; readonly formation: Formation }
+  /** The link with the orchestrator for which the node works. */
+  | { readonly type: 'connectionChanged'; readonly isConnected: boolean }
+  /** On a node that leads its cluster: the link of the cluster with the home. */
+  | { readonly type: 'homeLinkChanged'; readonly isLost: boolean }
+  /** Answers `enter`. */
+  | { readonly type: 'entered'; readonly part: ClusterPart }
+  /** `isTemporary`: the founder may still be starting. */
+  | {
+      readonly type: 'enterFailed';
+      readonly part: ClusterPart;
+      readonly reason: string;
+      readonly isTemporary: boolean;
+    }
+  /** Answers `run`. */
+  | { readonly type: 'started' }
+  | { readonly type: 'startFailed'; readonly reason: string }
+  /** Answers `askHome`. `formation`: undefined if the home cannot be reached. */
+  | { readonly type: 'homeAnswered'; readonly formation: Formation | null | undefined }
+  | { readonly type: 'timePassed' };
+
+export type NodeLifeEffect =
+  /** Founds the cluster, or joins it. Doing so again changes nothing. */
+  | { readonly type: 'enter'; readonly part: ClusterPart }
+  /** Stops the part that runs, saves the formation, and runs this part instead. */
+  | { readonly type: 'run'; readonly part: NodePart; readonly formation: Formation | null }
+  /** Deletes what an attempt to enter has left on the disk. */
+  | { readonly type: 'cleanUp' }
+  | { readonly type: 'reportProblem'; readonly number: number; readonly reason: string }
+  | { readonly type: 'askHome' };
+
+/** After this time without its cluster, a node asks its home, and then at growing intervals. */
+const FIRST_QUESTION_MS = 30_000;
+const LAST_QUESTION_MS = 600_000;
+const ENTER_PAUSE_MS = 500;
+const RESTART_PAUSE_MS = 5_000;
+/** After this time, the node reports that it cannot join. */
+const ENTER_TIMEOUT_MS = 15_000;
+
+/** What the node is doing. */
+type Activity =
+  | { readonly kind: 'running' }
+  | { readonly kind: 'entering'; readonly part: ClusterPart; readonly sinceMs: number }
+  | { readonly kind: 'changing'; readonly part: NodePart }
+  /** Its part in the cluster could not start again. It keeps its folder, and tries later. */
+  | { readonly kind: 'stopped' };
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+export class NodeLife {
+  /** Its name at home. */
+  readonly #node: string;
+  /** The part that runs, or ran before the present change. */
+  #present: NodePart = { kind: 'free' };
+  #activity: Activity = { kind: 'running' };
+  /** The last formation that it was sent. Null: it belongs to no cluster. */
+  #wanted: Formation | null = null;
+  /** The number of a formation in which it could not do its part. */
+  #failedNumber = 0;
+  /** When it tries again to enter, or to start. */
+  #retryAtMs = NEVER;
+  #isConnected = false;
+  #isHomeLost = false;
+  #askAtMs = NEVER;
+  #questions = 0;
+  #effects: NodeLifeEffect[] = [];
+
+  constructor(node: string) {
+    this.#node = node;
+  }
+
+  /** When time alone will next change something. */
+  nextWakeMs(): number {
+    return Math.min(this.#retryAtMs, this.#askAtMs);
+  }
+
+  /** `nowMs`: of a clock that is never set back. */
+  step(nowMs: number, input: NodeLifeInput): readonly NodeLifeEffect[] {
+    this.#effects = [];
+    this.#handle(input, nowMs);
+    this.#askWhenCutOff(nowMs);
+    return this.#effects;
+  }
+
+  #handle(input: NodeLifeInput, nowMs: number): void {
+    switch (input.type) {
+      case 'restored':
+        this.#wanted = input.formation;
+        this.#run(partOf(input.formation, this.#node));
+        return;
+      case 'formationReceived':
+        this.#formationReceived(input.formation, nowMs);
+        return;
+      case 'connectionChanged':
+        this.#isConnected = input.isConnected;
+        return;
+      case 'homeLinkChanged':
+        this.#isHomeLost = input.isLost;
+        return;
+      case 'entered':
+        if (this.#isEntering(input.part)) this.#run(partOf(this.#wanted, this.#node));
+        return;
+      case 'enterFailed':
+        this.#enterFailed(input, nowMs);
+        return;
+      case 'started':
+        this.#started(nowMs);
+        return;
+      case 'startFailed':
+        this.#startFailed(input.reason, nowMs);
+        return;
+      case 'homeAnswered':
+        this.#homeAnswered(input.formation, nowMs);
+        return;
+      case 'timePassed':
+        this.#timePassed(nowMs);
+        return;
+      default:
+        unreachable(input);
+    }
+  }
+
+  #formationReceived(formation: Formation, nowMs: number): void {
+    if (formation.number === this.#failedNumber) return;
+    if (!this.#hearsOnlyHome && !isNewer(formation, this.#wanted)) return; // M7
+    this.#wanted = formation;
+    this.#follow(nowMs);
+  }
+
+  /**
+   * Whether only its home can send it a message. The cluster can too as soon as the node starts its
+   * part there.
+   */
+  get #hearsOnlyHome(): boolean {
+    const activity = this.#activity;
+    const isJoining = activity.kind === 'changing' && activity.part.kind !== 'free';
+    return this.#present.kind === 'free' && !isJoining;
+  }
+
+  /** Begins to change the part if the wanted one differs. A change that is under way ends first. */
+  #follow(nowMs: number): void {
+    if (this.#activity.kind === 'changing') return;
+    const part = partOf(this.#wanted, this.#node);
+    const isAtHome = this.#present.kind === 'free';
+    if (this.#activity.kind === 'stopped' && isSameMember(this.#present, part)) return;
+    if (isSamePart(this.#present, part)) this.#stay();
+    else if (part.kind === 'free' || !(isAtHome || isSameMember(this.#present, part)))
+      this.#run({ kind: 'free' }); // M6
+    else if (!this.#isEntering(part)) {
+      this.#activity = { kind: 'entering', part, sinceMs: nowMs };
+      this.#retryAtMs = NEVER;
+      this.#effects.push({ type: 'enter', part });
+    }
+  }
+
+  #stay(): void {
+    if (this.#activity.kind === 'entering' && this.#present.kind === 'free')
+      this.#effects.push({ type: 'cleanUp' });
+    this.#activity = { kind: 'running' };
+    this.#retryAtMs = NEVER;
+  }
+
+  #run(part: NodePart): void {
+    this.#activity = { kind: 'changing', part };
+    this.#retryAtMs = NEVER;
+    this.#isConnected = this.#isHomeLost = false;
+    const formation = part.kind === 'free' ? null : part.formation;
+    this.#effects.push({ type: 'run', part, formation });
+  }
+
+  /** The other members may have changed since. */
+  #isEntering(part: ClusterPart): boolean {
+    if (this.#activity.kind !== 'entering') return false;
+    const present = this.#activity.part;
+    return (
+      isSameMember(present, part) &&
+      present.kind === part.kind &&
+      present.formation.meetingPoint?.url === part.formation.meetingPoint?.url
+    );
+  }
+
+  #enterFailed(
+    { isTemporary, part, reason }: Extract<NodeLifeInput, { type: 'enterFailed' }>,
+    nowMs: number,
+  ): void {
+    if (this.#activity.kind !== 'entering' || !this.#isEntering(part)) return;
+    if (isTemporary && nowMs - this.#activity.sinceMs < ENTER_TIMEOUT_MS)
+      this.#retryAtMs = nowMs + ENTER_PAUSE_MS;
+    else {
+      this.#reportProblem(reason);
+      this.#stay();
+    }
+  }
+
+  #started(nowMs: number): void {
+    if (this.#activity.kind !== 'changing') return;
+    this.#present = this.#activity.part;
+    this.#stay();
+    this.#follow(nowMs);
+  }
+
+  /** A member keeps what it has stored of its cluster. Others go back home. */
+  #startFailed(reason: string, nowMs: number): void {
+    if (this.#activity.kind !== 'changing' || this.#activity.part.kind === 'free') return;
+    const { part } = this.#activity;
+    const isMember = this.#present.kind !== 'free';
+    this.#reportProblem(reason);
+    if (isMember) {
+      this.#present = part;
+      this.#wanted = part.formation;
+      this.#activity = { kind: 'stopped' };
+      this.#retryAtMs = nowMs + RESTART_PAUSE_MS;
+    } else this.#run({ kind: 'free' });
+  }
+
+  /** Until it is sent another formation, the node goes on with what it did before. */
+  #reportProblem(reason: string): void {
+    const { number = this.#failedNumber } = this.#wanted ?? {};
+    if (number === this.#failedNumber) return;
+    this.#failedNumber = number;
+    this.#wanted = this.#present.kind === 'free' ? null : this.#present.formation;
+    this.#effects.push({ type: 'reportProblem', number, reason });
+  }
+
+  #askWhenCutOff(nowMs: number): void {
+    if (this.#present.kind === 'free' || (this.#isConnected && !this.#isHomeLost)) {
+      this.#askAtMs = NEVER;
+      this.#questions = 0;
+    } else if (this.#askAtMs === NEVER) this.#askLater(nowMs);
+  }
+
+  #askLater(nowMs: number): void {
+    this.#askAtMs = nowMs + backOffMs(this.#questions, FIRST_QUESTION_MS, LAST_QUESTION_MS);
+    this.#questions += 1;
+  }
+
+  /**
+   * Its cluster may have ended while the node was cut off from it, or the cluster from its home.
+   */
+  #homeAnswered(formation: Formation | null | undefined, nowMs: number): void {
+    const present = this.#present;
+    const isCutOff = this.#askAtMs !== NEVER;
+    if (formation === undefined || !isCutOff || present.kind === 'free') return;
+    if (formation?.number === this.#failedNumber) return;
+    const isOfOwnCluster = formation?.firstNumber === present.formation.firstNumber;
+    // As long as the node is connected with its cluster, it learns from there when it may leave.
+    if (isOfOwnCluster && this.#isConnected) return;
+    const part = partOf(formation, this.#node);
+    const hasMoved = isOfOwnCluster && hasOtherAddress(present, part);
+    if (isOfOwnCluster && !hasMoved && !isNewer(formation, this.#wanted)) return;
+    this.#wanted = formation;
+    if (hasMoved && this.#activity.kind === 'running') this.#run(part);
+    else this.#follow(nowMs);
+  }
+
+  #timePassed(nowMs: number): void {
+    if (nowMs >= this.#retryAtMs) {
+      this.#retryAtMs = NEVER;
+      if (this.#activity.kind === 'stopped') this.#run(this.#present);
+      if (this.#activity.kind === 'entering')
+        this.#effects.push({ type: 'enter', part: this.#activity.part });
+    }
+    if (nowMs < this.#askAtMs) return;
+    this.#effects.push({ type: 'askHome' });
+    this.#askLater(nowMs);
+  }
+}
+
+/** Whether a worker has to look for the orchestrator of its cluster elsewhere. */
+function hasOtherAddress(present: NodePart, next: NodePart): boolean {
+  return (
+    present.kind === 'worker' &&
+    next.kind === 'worker' &&
+    present.meetingPoint.url !== next.meetingPoint.url
+  );
+}

@@ -1,0 +1,337 @@
+/**
+ * Applies the decisions of the leader about formed clusters. Each is checked again, because the
+ * state may have changed since the leader decided.
+ *
+ *  M2. An operation reserves all of its nodes, or none.
+ *  M4. Every operation ends as CREATED or FAILED. A failed one reserves no node.
+ */
+import { isEqual } from '../../../../core/base/equal.ts';
+import { drainChild, removeChild } from '../../../../core/orchestrator/children/child-requests.ts';
+import {
+  removeReplica,
+  setReplicaRole,
+} from '../../../../core/orchestrator/state/apply-replicas.ts';
+import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import type { Formation, FormationMember } from '../formation.ts';
+import type { PlannedCluster } from '../plan-topology.ts';
+import { type FormedCluster, isOpen, type OperationRecord } from './formation-records.ts';
+import type { FormationStep, FormationStepOf } from './formation-steps.ts';
+import type { Formations } from './formations.ts';
+import { assignClusters } from './moved-clusters.ts';
+import { takeToken } from './operation-queues.ts';
+import { beginOperation, type ChangeContext, endOperation, note } from './topology-operations.ts';
+
+type StepHandler<T extends FormationStep['do']> = (
+  context: ChangeContext,
+  step: FormationStepOf<T>,
+) => void;
+
+export function applyFormationStep(context: ChangeContext, step: FormationStep): void {
+  // The table has the handler for exactly this kind of step.
+  const handle = HANDLERS[step.do] as StepHandler<FormationStep['do']>;
+  handle(context, step);
+}
+
+const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
+  reserve(context, { clusters, hasCanaries, operation: id }) {
+    const { formations } = context.state;
+    const operation = formations.operations.get(id);
+    if (operation?.state !== 'PENDING') return;
+    const { before, topology } = operation;
+    const problem = findConflict(context.state, operation, clusters);
+    if (problem !== null) {
+      failOperation(context, operation, problem);
+      return;
+    }
+    formations.putGoal(topology, {
+      ...{ clusters, operation: id },
+      beforeCanary: hasCanaries ? before : null,
+    });
+    assignClusters(context.state, topology, clusters);
+    formations.putOperation({ ...operation, state: 'IN_PROGRESS' });
+    if (operation.action !== 'dissolve') takeToken(context.state, operation.queue, context.atMs);
+    const nodes = clusters.reduce((sum, { members }) => sum + members.length, 0);
+    note(context, topology, `topology/${topology}`, `has reserved ${nodes} nodes`);
+  },
+
+  found(context, { cluster: head, founder, members, topology }) {
+    const { atMs, state } = context;
+    const { formations } = state;
+    const { cluster, leadership, name, region, retention } = head;
+    if (!areFreeFor(state, name, members)) return;
+    const before = formations.clusters.get(name);
+    const number = formations.takeNumber();
+    const formation: Formation = {
+      ...{ number, cluster: name, firstNumber: number, founder, leadership, retention },
+      members: [...members],
+    };
+    formations.putCluster({
+      ...{ topology, region, cluster, formation, changedAtMs: atMs, isSettled: false },
+      attempts: (before?.attempts ?? 0) + 1,
+      former: formerOf(before, members),
+      problems: [],
+    });
+    forgetInOthers(formations, formation);
+    if (before) removeFormerChild(context, name);
+    note(context, topology, `cluster/${name}`, `is founded by ${founder}`);
+    tellMembers(context, name);
+  },
+
+  changeMembers(context, { cluster: head, members, seenNumber, url }) {
+    const { cluster, name, region, retention } = head;
+    const { formations } = context.state;
+    const before = formations.clusters.get(name);
+    if (!before || !areFreeFor(context.state, name, members)) return;
+    formations.nextNumber = Math.max(formations.nextNumber, seenNumber + 1);
+    const { meetingPoint } = before.formation;
+    const isSame =
+      isEqual(members, before.formation.members) && retention === before.formation.retention;
+    change(context, before, {
+      ...{ region, cluster, attempts: isSame ? before.attempts + 1 : 1 },
+      formation: {
+        ...before.formation,
+        members: [...members],
+        retention,
+        ...(meetingPoint && url ? { meetingPoint: { ...meetingPoint, url } } : {}),
+      },
+    });
+  },
+
+  settle(context, { cluster: name, number }) {
+    const { formations } = context.state;
+    const cluster = formations.clusters.get(name);
+    if (cluster?.formation.number !== number || cluster.isSettled) return;
+    const { founder: _, ...formation } = cluster.formation;
+    formations.putCluster({ ...cluster, formation, isSettled: true, attempts: 0, problems: [] });
+    const count = formation.members.length;
+    note(context, cluster.topology, `cluster/${name}`, `is complete with ${count} nodes`);
+  },
+
+  drainCluster({ atMs, changes, state }, { cluster }) {
+    drainChild(state, { type: 'drainChild', child: cluster, draining: true }, changes, atMs);
+  },
+
+  endCluster(context, { cluster: name }) {
+    const cluster = context.state.formations.clusters.get(name);
+    if (!cluster) return;
+    change(context, cluster, { formation: { ...cluster.formation, members: [] }, attempts: 1 });
+  },
+
+  forgetCluster(context, { cluster: name, number }) {
+    const { formations } = context.state;
+    const cluster = formations.clusters.get(name);
+    if (cluster?.formation.number !== number) return;
+    formations.removeCluster(name);
+    removeFormerChild(context, name);
+    note(context, cluster.topology, `cluster/${name}`, 'has ended');
+  },
+
+  replaceNodes(context, { nodes, topology }) {
+    const { formations } = context.state;
+    const last = formations.operationOf(topology);
+    if (!last || isOpen(last)) return;
+    const resource = context.state.resource('Topology', topology);
+    beginOperation(context, { action: 'replace', topology }, resource);
+    note(
+      context,
+      topology,
+      `topology/${topology}`,
+      `replaces ${nodes.join(', ')}: removed, or gone too long`,
+    );
+  },
+
+  scale(context, { cluster: scaled, policy, reason }) {
+    const { state } = context;
+    const [topology = ''] = scaled.path.split('/');
+    const last = state.formations.operationOf(topology);
+    const before = state.formations.plannedAt(scaled.path)?.count;
+    const isOrphaned = state.formations.goals.get(topology)?.orphanedAtMs !== undefined;
+    if (!last || isOpen(last) || isOrphaned || before === undefined) return;
+    if (!state.resource('ScalingPolicy', policy)) return;
+    const resource = state.resource('Topology', topology);
+    beginOperation(context, { action: 'scale', topology, scaled }, resource);
+    const message = `changes ${scaled.path} from ${before} to ${scaled.count} nodes: ${reason}`;
+    note(context, topology, `scalingpolicy/${policy}`, message);
+  },
+
+  postponeOperation({ atMs, state }, { operation: id, pauseMs, reason }) {
+    const operation = state.formations.operations.get(id);
+    if (operation?.state !== 'PENDING') return;
+    const times = (operation.postponed?.times ?? 0) + 1;
+    const postponed = { reason, times, untilMs: atMs + pauseMs };
+    state.formations.putOperation({ ...operation, postponed });
+  },
+
+  completeOperation(context, { operation: id }) {
+    const { formations } = context.state;
+    const operation = formations.operations.get(id);
+    if (!operation || !isOpen(operation)) return;
+    endOperation(context, operation, { state: 'CREATED', reason: '' });
+    if (operation.action !== 'dissolve') return;
+    formations.removeGoal(operation.topology);
+    context.state.removeResource('Topology', operation.topology);
+  },
+
+  failOperation(context, { operation: id, reason }) {
+    const operation = context.state.formations.operations.get(id);
+    if (operation && isOpen(operation)) failOperation(context, operation, reason);
+  },
+
+  setReplicaRole({ atMs, changes, state }, { node: name, role }) {
+    setReplicaRole(state, { type: 'setReplicaRole', name, role }, changes, atMs);
+  },
+
+  removeReplica({ changes, state }, { node }) {
+    removeReplica(state, node, changes);
+  },
+
+  dismissNode({ atMs, changes, state }, { node }) {
+    const { own } = state.formations;
+    if (own === null || own.members.some(({ name }) => name === node)) return;
+    if (state.volumes.hasAnyAt(node)) return;
+    removeChild(state, { type: 'removeChild', child: node }, changes, atMs);
+  },
+};
+
+/** M2. Null: all nodes can be reserved. */
+function findConflict(
+  state: OrchestratorState,
+  { together, topology }: OperationRecord,
+  clusters: readonly PlannedCluster[],
+): string | null {
+  const { formations } = state;
+  const others = together.map((id) => formations.operations.get(id)?.topology);
+  const isOwn = (holder: string | undefined) =>
+    holder !== undefined && (holder === topology || others.includes(holder));
+  for (const { members, name } of clusters) {
+    if (!isOwn(formations.clusters.get(name)?.topology) && state.children.has(name))
+      return `there is a node or cluster ${name} already`;
+    for (const { node, publicKeyFingerprint } of members) {
+      const record = state.children.get(node)?.record;
+      if (!record?.isFree || record.publicKeyFingerprint !== publicKeyFingerprint)
+        return `${node} is not in the pool any more`;
+      const holder = formations.holderOf(node);
+      if (holder !== null && !isOwn(holder.topology))
+        return `${node} belongs to ${holder.cluster} of the topology ${holder.topology}`;
+    }
+  }
+  return null;
+}
+
+/** M1. Whether no other cluster has any of these nodes. */
+function areFreeFor(
+  { formations }: OrchestratorState,
+  cluster: string,
+  members: readonly FormationMember[],
+): boolean {
+  return members.every(({ node }) => {
+    const other = formations.clusterOf(node);
+    return other === undefined || other.formation.cluster === cluster;
+  });
+}
+
+/** Gives the formation a new number. */
+function change(
+  context: ChangeContext,
+  before: FormedCluster,
+  now: Pick<FormedCluster, 'formation' | 'attempts'> & Partial<FormedCluster>,
+): void {
+  const { formations } = context.state;
+  const number = formations.takeNumber();
+  const formation = { ...now.formation, number };
+  const { cluster: name, members } = formation;
+  formations.putCluster({
+    ...{ ...before, ...now, formation },
+    ...{ changedAtMs: context.atMs, isSettled: false, problems: [] },
+    former: formerOf(before, members),
+  });
+  forgetInOthers(formations, formation);
+  const message = describeChange(before.formation.members, members);
+  note(context, before.topology, `cluster/${name}`, message);
+  tellMembers(context, name);
+}
+
+function formerOf(
+  before: FormedCluster | undefined,
+  now: readonly FormationMember[],
+): readonly string[] {
+  if (!before) return [];
+  const left = nodesOnlyIn(before.formation.members, now);
+  const earlier = before.former.filter((node) => !now.some((member) => member.node === node));
+  return [...new Set([...earlier, ...left])];
+}
+
+/** A node that joins a cluster was at home, so it knows already that it has left the others. */
+function forgetInOthers(formations: Formations, { cluster: name, members }: Formation): void {
+  const isMember = (node: string) => members.some((member) => member.node === node);
+  for (const other of formations.clusters.values())
+    if (other.formation.cluster !== name && other.former.some(isMember))
+      formations.putCluster({
+        ...other,
+        former: other.former.filter((node) => !isMember(node)),
+      });
+}
+
+/** M4. The topology returns to what it was before. So do those that were changed with it. */
+function failOperation(context: ChangeContext, operation: OperationRecord, reason: string): void {
+  undoOperation(context, operation, reason);
+  for (const id of operation.together) {
+    const other = context.state.formations.operations.get(id);
+    if (other && isOpen(other))
+      undoOperation(context, other, `${operation.topology} has failed: ${reason}`);
+  }
+}
+
+function undoOperation(context: ChangeContext, operation: OperationRecord, reason: string): void {
+  const { changes, state } = context;
+  const { before, id, topology } = operation;
+  endOperation(context, operation, { state: 'FAILED', reason });
+  const { beforeCanary = null, clusters = [] } = before ?? {};
+  state.formations.putGoal(topology, { clusters, beforeCanary, operation: id });
+  assignClusters(state, topology, clusters);
+  if (before) state.putResource(before.resource);
+  for (const { name } of clusters) {
+    const child = state.children.get(name);
+    if (!child?.draining) continue;
+    child.draining = child.cordoned = false;
+    changes.changedChildren.add(name);
+  }
+}
+
+/** The child that an earlier founder has registered, or that has ended. */
+function removeFormerChild({ atMs, changes, state }: ChangeContext, name: string): void {
+  if (state.children.has(name))
+    removeChild(state, { type: 'removeChild', child: name }, changes, atMs);
+}
+
+/** The nodes of the pool, and the cluster itself, have to learn the new formation. */
+export function tellMembers(
+  { changes, state }: Pick<ChangeContext, 'changes' | 'state'>,
+  cluster: string,
+): void {
+  const { former = [], formation } = state.formations.clusters.get(cluster) ?? {};
+  for (const name of [cluster, ...former, ...(formation?.members ?? []).map(({ node }) => node)])
+    if (state.children.has(name)) changes.reassignedChildren.add(name);
+}
+
+function describeChange(
+  before: readonly FormationMember[],
+  now: readonly FormationMember[],
+): string {
+  if (now.length === 0) return 'ends';
+  const [gets, loses] = [nodesOnlyIn(now, before), nodesOnlyIn(before, now)];
+  const parts = [
+    gets.length > 0 ? `gets ${gets.join(', ')}` : '',
+    loses.length > 0 ? `gives up ${loses.join(', ')}` : '',
+  ].filter((part) => part !== '');
+  if (parts.length > 0) return parts.join(' and ');
+  return isEqual(before, now) ? 'tries again' : 'gets other settings';
+}
+
+function nodesOnlyIn(
+  some: readonly FormationMember[],
+  others: readonly FormationMember[],
+): readonly string[] {
+  const nodes = new Set(others.map(({ node }) => node));
+  return some.flatMap(({ node }) => (nodes.has(node) ? [] : [node]));
+}

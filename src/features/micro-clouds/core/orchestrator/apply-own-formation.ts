@@ -1,0 +1,52 @@
+/** In a formed cluster: what it consists of from now on, from the home of its nodes (ADR 0025). */
+
+import { removeFormerKey } from '../../../../core/orchestrator/children/child-requests.ts';
+import type { Changes } from '../../../../core/orchestrator/state/changes.ts';
+import type { ChildState } from '../../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import { type Formation, isNewer } from '../formation.ts';
+import type { ChangeContext } from './topology-operations.ts';
+
+/** Nodes that are not members any more are drained, and then sent home. */
+export function applyOwnFormation({ changes, state }: ChangeContext, formation: Formation): void {
+  const { formations } = state;
+  const before = formations.own;
+  if (!isNewer(formation, before)) return;
+  // Its home has had the cluster founded again by another node, so this one ends.
+  const hasSuccessor = before !== null && formation.firstNumber !== before.firstNumber;
+  const own = hasSuccessor ? { ...before, number: formation.number, members: [] } : formation;
+  formations.own = own;
+  // A machine has joined the home again with a new key. It is admitted once the name is free.
+  for (const { name, publicKeyFingerprint: key } of own.members) {
+    const former = before?.members.find((member) => member.name === name);
+    if (former && former.publicKeyFingerprint !== key) removeFormerKey(state, name, changes);
+  }
+  for (const child of state.children.values()) {
+    const { isFree, kind, name } = child.record;
+    if (kind !== 'node' || isFree) continue;
+    changes.reassignedChildren.add(name);
+    const [wasMember, isMember] = [before, own].map((one) =>
+      one?.members.some((member) => member.name === name),
+    );
+    if (isMember && !wasMember && child.draining) drain(state, child, false, changes);
+    else if (!isMember && !child.draining) drain(state, child, true, changes);
+  }
+}
+
+function drain(
+  state: OrchestratorState,
+  child: ChildState,
+  isLeaving: boolean,
+  changes: Changes,
+): void {
+  const { name } = child.record;
+  child.draining = child.cordoned = isLeaving;
+  changes.changedChildren.add(name);
+  for (const { service } of state.instancesOn(name)) changes.changedServices.add(service);
+  changes.event(
+    `node/${name}`,
+    isLeaving ? 'leaves the cluster: its instances move elsewhere' : 'stays in the cluster',
+  );
+  if (isLeaving && state.volumes.hasAnyAt(name))
+    changes.event(`node/${name}`, 'cannot leave until its volumes are deleted', 'warning');
+}

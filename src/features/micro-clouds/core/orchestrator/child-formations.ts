@@ -1,0 +1,131 @@
+/** What children have to know of formations, and what formed clusters report (ADR 0025). */
+
+import type { Observations } from '../../../../core/orchestrator/children/observations.ts';
+import { replicaNamed } from '../../../../core/orchestrator/state/apply-replicas.ts';
+import type { ChildState } from '../../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import { hasVolumes } from '../../../../services/volumes/core/volumes.ts';
+import type { Formation, FormationReport } from '../formation.ts';
+import type { ClusterGossip } from './cluster-gossip.ts';
+
+export interface FormationView {
+  readonly state: OrchestratorState;
+  readonly observations: Observations;
+}
+
+/**
+ * Null: the child has to know nothing.
+ *
+ * In a formed cluster, a node that is not a member any more learns it when the cluster can do
+ * without it. Then it goes home.
+ */
+export function formationFor(context: FormationView, { record }: ChildState): Formation | null {
+  const { formations } = context.state;
+  const { isFree, kind, name } = record;
+  if (kind === 'cluster') return formations.clusters.get(name)?.formation ?? null;
+  if (isFree) return formations.formationOf(name);
+  const { own } = formations;
+  if (own === null || own.members.length === 0) return own;
+  const isMember = own.members.some((member) => member.name === name);
+  return isMember || !isNeeded(context, name) ? own : null;
+}
+
+/**
+ * For a node that asks its home because it does not reach its cluster. All replicas that the node
+ * knows may have been replaced, so the answer has the present address.
+ */
+export function formationForCutOffNode(context: FormationView, node: string): Formation | null {
+  const formation = context.state.formations.formationOf(node);
+  const { meetingPoint } = formation ?? {};
+  const url = formation && reportOfCluster(context, formation.cluster)?.url;
+  return formation && meetingPoint && url
+    ? { ...formation, meetingPoint: { ...meetingPoint, url } }
+    : formation;
+}
+
+/** Differs when the formation says anything new. */
+export function formationVersion({ meetingPoint, number }: Formation): string {
+  return `${number}${meetingPoint ? ' joinable' : ''}`;
+}
+
+/** Whether a node that is to leave this cluster still votes, or has instances or volumes. */
+function isNeeded(context: FormationView, node: string): boolean {
+  const isReplica = replicaNamed(context.state, node) !== undefined;
+  const hasData = context.state.volumes.hasAnyAt(node);
+  return isReplica || hasData || isVoting(context, node) || hasWork(context, node);
+}
+
+/**
+ * Whether the replica on this node votes now. Until the group is known, its desired role counts.
+ */
+export function isVoting({ observations, state }: FormationView, node: string): boolean {
+  const { voters } = observations;
+  return voters ? voters.has(node) : replicaNamed(state, node)?.role === 'voter';
+}
+
+/**
+ * Whether instances on the child have to find another place before it can go. Those that are lost,
+ * or stop without a connection, cannot be saved, unless they wait for their volumes.
+ */
+export function hasWork({ observations, state }: FormationView, child: string): boolean {
+  const isConnected = observations.hasSession(child);
+  return state
+    .instancesOn(child)
+    .some((one) => (!one.lost || hasVolumes(state, one)) && (isConnected || one.leaving === null));
+}
+
+/** The members of a formed cluster that held a volume at its last report, by their names here. */
+export function holdersIn({ observations }: FormationView, cluster: string): readonly string[] {
+  return observations.children.get(cluster)?.formation?.holders ?? [];
+}
+
+/** Whether a formed cluster has a volume, for a service of its home or for one of its own. */
+export function holdsVolumes(context: FormationView, cluster: string): boolean {
+  return context.state.volumes.hasAnyAt(cluster) || holdersIn(context, cluster).length > 0;
+}
+
+/** The clusters of the topology with services of their own users. */
+export function clustersWithOwnServices(context: FormationView, topology: string): string[] {
+  return context.state.formations.clustersOf(topology).flatMap(({ formation: { cluster } }) => {
+    const count = reportOfCluster(context, cluster)?.ownServices ?? 0;
+    return count > 0 ? [`${cluster} has ${count} of its own`] : [];
+  });
+}
+
+/** What a formed cluster has reported last. Null: it is not connected. */
+export function reportOfCluster(
+  { observations }: Pick<FormationView, 'observations'>,
+  cluster: string,
+): FormationReport | null {
+  const link = observations.children.get(cluster);
+  return link && link.session !== null ? link.formation : null;
+}
+
+/**
+ * What a formed cluster reports to the home of its nodes. Undefined for other clusters. `self`: the
+ * id of this replica, where further members can join.
+ */
+export function formationReport(
+  context: FormationView,
+  gossip: ClusterGossip,
+  self: string | undefined,
+): FormationReport | undefined {
+  const { observations, state } = context;
+  const { own } = state.formations;
+  if (own === null) return undefined;
+  // A new cluster is complete once its members have also heard each other.
+  const needsGossip = own.founder !== undefined && own.members.length > 1;
+  const missing = own.members.flatMap(({ isVoter, name, node }) => {
+    const isInPart = observations.hasSession(name) && (!isVoter || isVoting(context, name));
+    return isInPart && (!needsGossip || gossip.isKnown(name)) ? [] : [node];
+  });
+  const declared = [...state.services.values()].filter(({ owner }) => owner === 'user');
+  const url = state.replicas.get(self ?? '')?.url;
+  const withVolumes = new Set(state.volumes.all().map(({ child }) => child));
+  const holders = own.members.flatMap(({ name, node }) => (withVolumes.has(name) ? node : []));
+  const report = {
+    ...{ number: own.number, missing, ownServices: declared.length },
+    ...(holders.length > 0 && { holders }),
+  };
+  return url === undefined ? report : { ...report, url };
+}

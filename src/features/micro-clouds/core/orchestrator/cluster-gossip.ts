@@ -1,0 +1,126 @@
+/**
+ * Gossip in a cluster that was formed from free nodes (ADR 0026). It tells each member where the
+ * others are, and takes in what the node of this replica hears of them.
+ *
+ *  G1. Gossip alone never ends a session. With one missed heartbeat, its verdict does.
+ *  G2. While a member has a session, this replica vouches for it if UDP does not reach it. Without
+ *      a session it does not: its node would never take the member for dead.
+ */
+import { isEqual } from '../../../../core/base/equal.ts';
+import { isLate } from '../../../../core/orchestrator/children/failure-detection.ts';
+import type { Observations } from '../../../../core/orchestrator/children/observations.ts';
+import type { ObservedChild } from '../../../../core/orchestrator/children/observed-child.ts';
+import type { OrchestratorEffect } from '../../../../core/orchestrator/contract.ts';
+import type { ChangeFeed } from '../../../../core/orchestrator/state/change-feed.ts';
+import type { NewEvent } from '../../../../core/orchestrator/state/changes.ts';
+import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import type { Verdict } from '../../../../core/swim/contract.ts';
+import type { GossipSettings } from '../gossip.ts';
+
+/** A connected member is heard by gossip within this time, or UDP does not reach it. */
+const HEARD_WITHIN_MS = 3_000;
+
+export interface ClusterGossipContext {
+  /** This replica. Its node is the witness. */
+  readonly self: string | undefined;
+  readonly state: OrchestratorState;
+  readonly observations: Observations;
+  readonly feed: ChangeFeed;
+  readonly nowMs: number;
+  emit(effect: OrchestratorEffect): void;
+  addEvent(event: NewEvent): void;
+}
+
+export class ClusterGossip {
+  readonly #context: ClusterGossipContext;
+  #settings: GossipSettings | null = null;
+  /** By the names of members: whether the last verdict was that they are alive. */
+  readonly #isAlive = new Map<string, boolean>();
+  /** Since when a member is connected, but not heard. */
+  readonly #unheardSinceMs = new Map<string, number>();
+  readonly #vouched = new Set<string>();
+
+  constructor(context: ClusterGossipContext) {
+    this.#context = context;
+    context.feed.subscribe({ observationsReset: () => this.#vouchOnlyFor(new Set()) });
+  }
+
+  /** Whether this replica knows by gossip that the member is there, or vouches for it. */
+  isKnown(member: string): boolean {
+    const isSelf = member === this.#context.self;
+    return isSelf || this.#isAlive.get(member) === true || this.#vouched.has(member);
+  }
+
+  heard(verdict: Verdict): void {
+    if (verdict.type === 'allKnown') return;
+    const { member, type } = verdict;
+    if (type === 'memberLeft') this.#isAlive.delete(member);
+    else this.#isAlive.set(member, type === 'memberAlive');
+    this.#context.feed.childChanged(member);
+  }
+
+  /** Null if the child has them, or does not gossip. */
+  newSettingsFor(child: string, link: ObservedChild): GossipSettings | null {
+    const settings = this.#settings;
+    if (settings === null || link.gossipAddress === null || link.sentGossip === settings)
+      return null;
+    const isMember = settings.members.some(({ name }) => name === child);
+    return isMember || settings.members.length === 0 ? settings : null;
+  }
+
+  timePassed(): void {
+    this.#updateSettings();
+    const names = new Set(this.#settings?.members.map(({ name }) => name));
+    for (const name of this.#isAlive.keys()) if (!names.has(name)) this.#isAlive.delete(name);
+    this.#vouchOnlyFor(names);
+    for (const name of names) if (name !== this.#context.self) this.#follow(name);
+  }
+
+  /** Equal settings stay the same object. */
+  #updateSettings(): void {
+    const { observations, state } = this.#context;
+    const { own } = state.formations;
+    if (own === null) return;
+    // Replicas that lead on demand hear of each other anyway. Only a new cluster needs the proof.
+    const isNeeded = own.leadership === 'standing' || own.founder !== undefined;
+    const members = own.members.map(({ name }) => {
+      return { name, address: observations.children.get(name)?.gossipAddress ?? null };
+    });
+    const settings = {
+      keyNumber: own.number,
+      members: isNeeded && members.length > 1 ? members : [],
+    };
+    if (!isEqual(settings, this.#settings)) this.#settings = settings;
+  }
+
+  #follow(member: string): void {
+    const { nowMs, observations } = this.#context;
+    const link = observations.children.get(member);
+    if (!link) return;
+    const isAlive = this.#isAlive.get(member) ?? null;
+    link.isDeadInGossip = isAlive === false;
+    const isConnected = link.session !== null && !isLate(link, nowMs);
+    if (!isConnected || isAlive) this.#unheardSinceMs.delete(member);
+    else if (!this.#unheardSinceMs.has(member)) this.#unheardSinceMs.set(member, nowMs);
+    const unheardMs = nowMs - (this.#unheardSinceMs.get(member) ?? nowMs);
+    if (isConnected && unheardMs > HEARD_WITHIN_MS) this.#vouch(member, true);
+    else if (!isConnected) this.#vouch(member, false);
+  }
+
+  #vouchOnlyFor(members: ReadonlySet<string>): void {
+    for (const name of this.#vouched) if (!members.has(name)) this.#vouch(name, false);
+  }
+
+  /** G2. */
+  #vouch(member: string, isAlive: boolean): void {
+    if (this.#vouched.has(member) === isAlive) return;
+    if (isAlive) this.#vouched.add(member);
+    else this.#vouched.delete(member);
+    this.#context.emit({ type: 'vouch', member, isAlive });
+    if (isAlive)
+      this.#context.addEvent({
+        ...{ level: 'warning', subject: `node/${member}` },
+        message: 'is connected, but the other members do not reach it over UDP',
+      });
+  }
+}

@@ -1,0 +1,348 @@
+/**
+ * Compares the clusters of each topology with what nodes and clusters report, and decides the next
+ * steps (ADR 0025). It changes nothing. There is no script of steps: a new leader decides from the
+ * same state and the same reports.
+ *
+ *  M5. Deciding again on the result of all steps decides nothing.
+ */
+import { must } from '../../../../core/base/assert.ts';
+import { backOffMs } from '../../../../core/base/back-off.ts';
+import { isEqual } from '../../../../core/base/equal.ts';
+import {
+  type Formation,
+  type FormationMember,
+  type FormationReport,
+  memberNamed,
+} from '../formation.ts';
+import type { PlannedCluster } from '../plan-topology.ts';
+import type { TopologySpec } from '../topology.ts';
+import { withVoters } from '../voters.ts';
+import { beginOperations } from './begin-operations.ts';
+import { hasWork, holdsVolumes, reportOfCluster } from './child-formations.ts';
+import type { FormationProgress } from './formation-progress.ts';
+import { type FormedCluster, isOpen, type OperationRecord } from './formation-records.ts';
+import type { FormationStep } from './formation-steps.ts';
+import { explainWait } from './formation-waits.ts';
+import type { Formations } from './formations.ts';
+import { type PlanContext, planWhole } from './plan-operation.ts';
+
+/** The members of a cluster have this long for each step. */
+const PART_MS = 30_000;
+/** Then they are told again, or another member founds the cluster. This often in all. */
+const ATTEMPTS_MAX = 3;
+/** Without an operation there is no last attempt, but the pauses grow up to this. */
+const PAUSE_MAX_MS = 600_000;
+/** The nodes of a cluster that ends have this long to come home. Later they come by themselves. */
+const RETURN_MS = 30_000;
+/** A cluster begins without nodes that have not come home this long after the last step. */
+const GATHER_MS = 5_000;
+/** An operation fails after this time without a step. Only a topology that ends may wait longer. */
+const STALLED_MS = 300_000;
+
+export interface FormationContext extends PlanContext {
+  readonly nowMs: number;
+  /** When this leader began to observe nodes and clusters. */
+  readonly observingSinceMs: number;
+  readonly progress: Pick<FormationProgress, 'lastChangeMs'>;
+}
+
+export function decideFormations(context: FormationContext): readonly FormationStep[] {
+  const { formations } = context.state;
+  const steps: FormationStep[] = [];
+  const pending: OperationRecord[] = [];
+  for (const topology of formations.goals.keys()) {
+    const operation = formations.operationOf(topology);
+    if (operation?.state === 'PENDING') pending.push(operation);
+    else steps.push(...new TopologySteps(context, topology, operation).decide());
+  }
+  return [...completeTogether(formations, steps), ...beginOperations(context, pending)];
+}
+
+/** Operations that were requested together end together. */
+function completeTogether(
+  { operations }: Formations,
+  steps: readonly FormationStep[],
+): readonly FormationStep[] {
+  const complete = new Set(
+    steps.flatMap((step) => (step.do === 'completeOperation' ? step.operation : [])),
+  );
+  return steps.filter(
+    (step) =>
+      step.do !== 'completeOperation' ||
+      operations.get(step.operation)?.together.every((id) => {
+        const other = operations.get(id);
+        return complete.has(id) || !other || !isOpen(other);
+      }),
+  );
+}
+
+class TopologySteps {
+  readonly #context: FormationContext;
+  readonly #topology: string;
+  readonly #clusters: readonly FormedCluster[];
+  readonly #goal: ReadonlyMap<string, PlannedCluster>;
+  /** Null: the topology is not being changed, and only has to stay as it is. */
+  readonly #operation: OperationRecord | null;
+  readonly #steps: FormationStep[] = [];
+
+  constructor(context: FormationContext, topology: string, last: OperationRecord | undefined) {
+    const { formations } = context.state;
+    this.#context = context;
+    this.#topology = topology;
+    this.#clusters = formations.clustersOf(topology);
+    const planned = formations.goals.get(topology)?.clusters ?? [];
+    this.#goal = new Map(planned.map((cluster) => [cluster.name, cluster]));
+    this.#operation = last && isOpen(last) ? last : null;
+  }
+
+  decide(): readonly FormationStep[] {
+    const operation = this.#operation;
+    if (operation && this.#hasFailed(operation)) {
+      const reason = explainWait(this.#context, this.#topology);
+      return [{ do: 'failOperation', operation: operation.id, reason }];
+    }
+    for (const cluster of this.#clusters) this.#follow(cluster);
+    this.#shrink();
+    this.#foundMissing();
+    if (this.#steps.length > 0) return this.#steps;
+    if (!operation) return this.#replaceLost();
+    return this.#isComplete() ? [{ do: 'completeOperation', operation: operation.id }] : [];
+  }
+
+  #hasFailed({ action }: OperationRecord): boolean {
+    return (
+      (action !== 'dissolve' && this.#isQuietFor(STALLED_MS)) ||
+      this.#clusters.some((cluster) => cluster.attempts >= ATTEMPTS_MAX && this.#isOverdue(cluster))
+    );
+  }
+
+  /** Whether the operation has had no step for this time. Without an operation, it is always so. */
+  #isQuietFor(ms: number): boolean {
+    const operation = this.#operation;
+    return !operation || this.#hasPassed(ms, operation.steps.at(-1)?.atMs ?? operation.createdAtMs);
+  }
+
+  /** Everything but what takes nodes from a cluster. */
+  #follow(cluster: FormedCluster): void {
+    const { changedAtMs, formation, former } = cluster;
+    const { cluster: name, members, number } = formation;
+    const target = this.#targetOf(cluster);
+    if (members.length === 0) {
+      const areBack = former.every((node) => this.#isBack(node));
+      if (areBack || this.#hasPassed(RETURN_MS, changedAtMs))
+        this.#steps.push({ do: 'forgetCluster', cluster: name, number });
+    } else if (!target) this.#end(name);
+    else if (isAsPlanned(formation, target)) this.#settle(cluster, target);
+    else if (!losesNodes(cluster, target)) this.#change(cluster, target);
+  }
+
+  /** Null: the cluster has to end. */
+  #targetOf({ formation }: FormedCluster): Target | null {
+    const planned = this.#goal.get(formation.cluster);
+    if (!planned || !canBecome(formation, planned)) return null;
+    const present = new Map(formation.members.map((member) => [member.node, member]));
+    const members = planned.members.filter(
+      ({ node }) => present.has(node) || this.#isAvailable(node),
+    );
+    const votes = (node: string) => present.get(node)?.isVoter ?? false;
+    return members.length === 0
+      ? null
+      : { planned, members: withVoters(members, planned.voters, votes) };
+  }
+
+  /** The work of the home moves away first, unless all clusters change at once. */
+  #end(cluster: string): void {
+    const child = this.#context.state.children.get(cluster);
+    const isAtOnce = this.#operation?.stopsWork || !this.#isRolling;
+    const isAutomatic = [undefined, 'replace', 'scale'].includes(this.#operation?.action);
+    if (isAutomatic && holdsVolumes(this.#context, cluster)) return;
+    if (child && !child.draining) this.#steps.push({ do: 'drainCluster', cluster });
+    else if (isAtOnce || !hasWork(this.#context, cluster))
+      this.#steps.push({ do: 'endCluster', cluster });
+  }
+
+  /** The cluster has the right members. They have to do their parts. */
+  #settle(cluster: FormedCluster, target: Target): void {
+    const { formation, isSettled } = cluster;
+    const { cluster: name, number } = formation;
+    const report = reportOfCluster(this.#context, name);
+    // This home was restored from a copy, and has forgotten numbers.
+    if (report && report.number > number) this.#change(cluster, target);
+    else if (isSettled) return;
+    else if (isDone(cluster, report)) this.#steps.push({ do: 'settle', cluster: name, number });
+    else if (this.#isOverdue(cluster)) this.#tryAgain(cluster, target);
+  }
+
+  #isOverdue(cluster: FormedCluster): boolean {
+    const { attempts, changedAtMs, formation, isSettled, problems } = cluster;
+    const target = this.#targetOf(cluster);
+    if (isSettled || !isAsPlanned(formation, target)) return false;
+    if (isDone(cluster, reportOfCluster(this.#context, formation.cluster))) return false;
+    const pauseMs = this.#operation ? PART_MS : backOffMs(attempts, PART_MS, PAUSE_MAX_MS);
+    const lastChangeMs = this.#context.progress.lastChangeMs(formation.cluster);
+    return (
+      (this.#operation && problems.length > 0) ||
+      (this.#hasPassed(pauseMs, changedAtMs) && this.#hasPassed(pauseMs, lastChangeMs))
+    );
+  }
+
+  /** Another member founds a cluster that has never been complete. */
+  #tryAgain(cluster: FormedCluster, target: Target): void {
+    const { attempts, formation } = cluster;
+    const { founder, members } = formation;
+    const isAlive = reportOfCluster(this.#context, formation.cluster) !== null;
+    // Without an operation, a cluster that works in part goes on.
+    const isReplaceable = founder !== undefined && !holdsVolumes(this.#context, formation.cluster);
+    if (isReplaceable && (this.#operation || !isAlive)) this.#found(target, attempts);
+    else if (this.#operation || members.some(({ node }) => this.#isAtHome(node)))
+      this.#change(cluster, target);
+  }
+
+  /** Each attempt has another founder, voters first. */
+  #found({ members, planned }: Target, attempts: number): void {
+    const byVote = members.toSorted((a, b) => Number(b.isVoter) - Number(a.isVoter));
+    const founder = must(byVote[attempts % byVote.length], 'a member').node;
+    const { members: _, voters, ...cluster } = planned;
+    this.#steps.push({
+      ...{ do: 'found', topology: this.#topology, cluster, founder },
+      members: withVoters(members, voters, (node) => node === founder),
+    });
+  }
+
+  #change({ formation }: FormedCluster, { members, planned }: Target): void {
+    const report = reportOfCluster(this.#context, formation.cluster);
+    const { members: _, voters: __, ...cluster } = planned;
+    const seenNumber = Math.max(formation.number, report?.number ?? 0);
+    this.#steps.push({ do: 'changeMembers', cluster, members, url: report?.url, seenNumber });
+  }
+
+  /** One cluster after the other gives up nodes, unless all change at once. */
+  #shrink(): void {
+    const isBusy = (cluster: FormedCluster) =>
+      !cluster.isSettled &&
+      isAsPlanned(cluster.formation, this.#targetOf(cluster)) &&
+      !this.#hasPassed(PART_MS, cluster.changedAtMs);
+    for (const cluster of this.#clusters) {
+      const target = this.#targetOf(cluster);
+      if (!target || !losesNodes(cluster, target)) continue;
+      if (this.#isRolling && (this.#steps.length > 0 || this.#clusters.some(isBusy))) return;
+      this.#change(cluster, target);
+    }
+  }
+
+  /** Nodes that come home later join the cluster then. */
+  #foundMissing(): void {
+    for (const [name, planned] of this.#goal) {
+      if (this.#context.state.formations.clusters.has(name)) continue;
+      const members = planned.members.filter(({ node }) => this.#isAvailable(node));
+      const areAllHere = members.length === planned.members.length;
+      if (members.length === 0 || !(areAllHere || this.#isQuietFor(GATHER_MS))) continue;
+      this.#found({ planned, members: withVoters(members, planned.voters, () => false) }, 0);
+    }
+  }
+
+  /** Only if there are other nodes. A node that joins again with a new key is another one. */
+  #replaceLost(): readonly FormationStep[] {
+    const { state } = this.#context;
+    const topology = this.#topology;
+    const { beforeCanary, orphanedAtMs } = state.formations.goals.get(topology) ?? {};
+    if (beforeCanary || orphanedAtMs !== undefined || this.#hasJustFailedToReplace) return [];
+    const gone = [...this.#goal.values()].flatMap((cluster) => this.#goneFrom(cluster));
+    if (gone.length === 0) return [];
+    const planned = planWhole(this.#context, { action: 'replace', topology });
+    if (!planned.ok) return [];
+    const kept = new Set(
+      planned.value.flatMap(({ members }) => members.map((member) => member.publicKeyFingerprint)),
+    );
+    const nodes = gone.flatMap(({ node, publicKeyFingerprint: key }) =>
+      kept.has(key) ? [] : node,
+    );
+    return nodes.length > 0 ? [{ do: 'replaceNodes', topology, nodes }] : [];
+  }
+
+  /** The same successor would fail again. */
+  get #hasJustFailedToReplace(): boolean {
+    const last = this.#context.state.formations.operationOf(this.#topology);
+    const hasFailed = last?.action === 'replace' && last.state === 'FAILED';
+    return hasFailed && !this.#hasPassed(PAUSE_MAX_MS, last.endedAtMs ?? last.createdAtMs);
+  }
+
+  /** Members that are lost, or that the home has removed. */
+  #goneFrom({ members, name }: PlannedCluster): PlannedCluster['members'] {
+    const { lost, state } = this.#context;
+    const isConnected = reportOfCluster(this.#context, name) !== null;
+    return members.filter(({ node, publicKeyFingerprint }) => {
+      const record = state.children.get(node)?.record;
+      const isRemoved = record?.publicKeyFingerprint !== publicKeyFingerprint;
+      return lost.has(node) || (isRemoved && isConnected);
+    });
+  }
+
+  #isComplete(): boolean {
+    const { clusters } = this.#context.state.formations;
+    return (
+      this.#clusters.every(({ isSettled }) => isSettled) &&
+      [...this.#goal.values()].every(
+        ({ members, name }) => clusters.get(name)?.formation.members.length === members.length,
+      ) &&
+      this.#clusters.length === this.#goal.size
+    );
+  }
+
+  get #isRolling(): boolean {
+    const spec = this.#context.state.resource('Topology', this.#topology)?.spec as
+      | TopologySpec
+      | undefined;
+    return spec?.strategy.type !== 'recreate' || this.#operation?.action !== 'change';
+  }
+
+  #isAtHome(node: string): boolean {
+    return this.#context.observations.hasSession(node);
+  }
+
+  #isAvailable(node: string): boolean {
+    return this.#isAtHome(node) && !this.#context.state.formations.clusterOf(node);
+  }
+
+  /** A node that has another cluster by now was at home before. */
+  #isBack(node: string): boolean {
+    return this.#isAtHome(node) || this.#context.state.formations.clusterOf(node) !== undefined;
+  }
+
+  /**
+   * Only time in which this leader could hear of nodes counts. The clock may have been set since.
+   */
+  #hasPassed(ms: number, sinceMs: number): boolean {
+    const { nowMs, observingSinceMs } = this.#context;
+    return Math.abs(nowMs - Math.max(sinceMs, observingSinceMs)) > ms;
+  }
+}
+
+/** What a cluster can become now. */
+interface Target {
+  readonly planned: PlannedCluster;
+  readonly members: readonly FormationMember[];
+}
+
+/** A cluster can change neither how it is led nor the names of its nodes. */
+function canBecome(formation: Formation, planned: PlannedCluster): boolean {
+  return (
+    planned.replaces !== formation.firstNumber &&
+    planned.leadership === formation.leadership &&
+    planned.members.every(({ name, node }) => {
+      return (memberNamed(formation, node)?.name ?? name) === name;
+    })
+  );
+}
+
+function isAsPlanned({ members, retention }: Formation, target: Target | null): target is Target {
+  return target?.planned.retention === retention && isEqual(target?.members, members);
+}
+
+function losesNodes({ formation }: FormedCluster, { members }: Target): boolean {
+  return formation.members.some(({ node }) => !members.some((member) => member.node === node));
+}
+
+function isDone({ formation }: FormedCluster, report: FormationReport | null): boolean {
+  return report?.number === formation.number && report.missing.length === 0;
+}

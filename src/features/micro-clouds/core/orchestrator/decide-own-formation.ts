@@ -1,0 +1,78 @@
+/**
+ * In a formed cluster: decides how its orchestrator follows the formation. New voters come first,
+ * and fetch the key of the certificate authority. Only then do former ones leave, so the log always
+ * has a quorum, and the key is never lost (ADR 0025).
+ */
+import { limits } from '../../../../core/base/limits/limits.ts';
+import type { ChildState } from '../../../../core/orchestrator/state/records.ts';
+import { type FormationView, formationVersion, hasWork, isVoting } from './child-formations.ts';
+import type { FormationStep } from './formation-steps.ts';
+
+/** By then, a node without its cluster has asked its home. */
+const AWAY_MS = 60_000;
+
+interface OwnFormationContext extends FormationView {
+  readonly nowMs: number;
+}
+
+export function decideOwnFormation(context: OwnFormationContext): readonly FormationStep[] {
+  const { own } = context.state.formations;
+  // If the cluster ends, its nodes go home at once.
+  return own === null || own.members.length === 0
+    ? []
+    : [...decideReplicas(context), ...decideDismissals(context)];
+}
+
+function decideReplicas(context: FormationView): readonly FormationStep[] {
+  const { observations, state } = context;
+  const members = state.formations.own?.members ?? [];
+  const wanted = members.filter(({ isVoter }) => isVoter);
+  const replicas = [...state.replicas.values()];
+  const holders = new Set(
+    replicas.flatMap(({ holdsAuthority, name }) => (holdsAuthority ? name : [])),
+  );
+  const ready = wanted.filter(
+    ({ name }) => isVoting(context, name) && observations.hasSession(name) && holders.has(name),
+  );
+  const canSpareOthers = 2 * ready.length > wanted.length;
+  const voters = replicas.filter(({ role }) => role === 'voter').length;
+  return replicas.flatMap(({ name: node, role }): readonly FormationStep[] => {
+    const member = members.find(({ name }) => name === node);
+    if (member?.isVoter)
+      return role === 'voter' || voters >= limits.orchestratorVoters
+        ? []
+        : [{ do: 'setReplicaRole', node, role: 'voter' }];
+    if (!canSpareOthers) return [];
+    if (!member) return [{ do: 'removeReplica', node }];
+    return role === 'voter' ? [{ do: 'setReplicaRole', node, role: 'learner' }] : [];
+  });
+}
+
+/** Forgets nodes that have left. */
+function decideDismissals(context: OwnFormationContext): readonly FormationStep[] {
+  const { replicas } = context.state;
+  const names = new Set(context.state.formations.own?.members.map(({ name }) => name));
+  return [...context.state.children.values()].flatMap(({ record }) => {
+    const { isFree, kind, name } = record;
+    const isLeaving = kind === 'node' && !isFree && !names.has(name);
+    const isReplica = [...replicas.values()].some((replica) => replica.name === name);
+    return isLeaving && !isReplica && hasLeft(context, record)
+      ? [{ do: 'dismissNode', node: name }]
+      : [];
+  });
+}
+
+/** A node that has not been told may connect again, and then learns it. */
+function hasLeft(
+  context: OwnFormationContext,
+  { joinedAtMs, name }: ChildState['record'],
+): boolean {
+  const { nowMs, observations, state } = context;
+  const { own } = state.formations;
+  if (!own || observations.hasSession(name) || hasWork(context, name)) return false;
+  if (state.volumes.hasAnyAt(name)) return false;
+  const link = observations.children.get(name);
+  // A node that could not start its part has joined, but never connected.
+  const lastHeardMs = link?.lastHeardMs ?? joinedAtMs;
+  return link?.sentFormation === formationVersion(own) || nowMs - lastHeardMs > AWAY_MS;
+}

@@ -1,0 +1,122 @@
+/**
+ * Requests of nodes about the cluster to which they belong, and of users about topologies: to end a
+ * canary, or to delete a topology without its clusters.
+ */
+import { ok } from '../../../../core/base/result.ts';
+import { reportedReason } from '../../../../core/model/messages/messages.ts';
+import { addChild } from '../../../../core/orchestrator/children/children.ts';
+import {
+  type RequestHandler,
+  refuseRequest,
+} from '../../../../core/orchestrator/state/request-handler.ts';
+import type { OperationAction } from '../operation.ts';
+import { tellMembers } from './apply-formations.ts';
+import { isOpen } from './formation-records.ts';
+import { beginOperation, type ChangeContext, note } from './topology-operations.ts';
+
+/** The founder has started the orchestrator of its cluster, which joins as a child. */
+export const foundCluster: RequestHandler<'foundCluster'> = (
+  state,
+  { caFingerprint, node, number, publicKeyFingerprint, url },
+  changes,
+  atMs,
+) => {
+  const { formations } = state;
+  const cluster = formations.clusterOf(node);
+  const formation = cluster?.formation;
+  // Its members may have changed since the founder was told.
+  if (!cluster || formation?.firstNumber !== number || formation.founder !== node)
+    return refuseRequest('conflict', `${node} is not to found a cluster by formation ${number}`);
+  const { cluster: name, meetingPoint } = formation;
+  if (meetingPoint?.caFingerprint === caFingerprint) return ok({ effect: 'unchanged', name });
+  if (meetingPoint !== undefined)
+    return refuseRequest('conflict', `${name} has another certificate authority already`);
+  const known = state.children.get(name)?.record;
+  if (known && known.publicKeyFingerprint !== publicKeyFingerprint)
+    return refuseRequest('name_taken', name);
+  formations.putCluster({
+    ...cluster,
+    formation: { ...formation, meetingPoint: { url, caFingerprint } },
+  });
+  const record = { name, kind: 'cluster', publicKeyFingerprint, joinedAtMs: atMs } as const;
+  if (!known) addChild(state, { ...record, joinedWith: '' }, changes);
+  note({ atMs, changes, state }, cluster.topology, `cluster/${name}`, `can be joined at ${url}`);
+  tellMembers({ changes, state }, name);
+  return ok({ effect: 'created', name });
+};
+
+/** The reason is shown, and another member may found the cluster. */
+export const reportFormationProblem: RequestHandler<'reportFormationProblem'> = (
+  state,
+  { node, number, reason: said },
+  changes,
+  atMs,
+) => {
+  const reason = reportedReason(said);
+  const cluster = state.formations.clusterOf(node);
+  if (cluster?.formation.number !== number)
+    return refuseRequest('conflict', `formation ${number} does not apply to ${node} any more`);
+  const { cluster: name } = cluster.formation;
+  if (cluster.problems.some((problem) => problem.node === node && problem.reason === reason))
+    return ok({ effect: 'unchanged', name });
+  const others = cluster.problems.filter((problem) => problem.node !== node);
+  state.formations.putCluster({ ...cluster, problems: [...others, { node, reason }] });
+  const message = `cannot join ${name}: ${reason}`;
+  note({ atMs, changes, state }, cluster.topology, `node/${node}`, message, 'warning');
+  return ok({ effect: 'changed', name });
+};
+
+/** The canaries replace the clusters beside which they were formed, and the rest follows. */
+export const promoteTopology: RequestHandler<'promoteTopology'> = (
+  state,
+  { name },
+  changes,
+  atMs,
+) => endCanary({ atMs, changes, state }, name, 'promote');
+
+/** The topology returns to what it was before the canaries. */
+export const revertTopology: RequestHandler<'revertTopology'> = (state, { name }, changes, atMs) =>
+  endCanary({ atMs, changes, state }, name, 'revert');
+
+/** Deletes the topology without its clusters. */
+export const orphanTopology: RequestHandler<'orphanTopology'> = (
+  state,
+  { name },
+  changes,
+  atMs,
+) => {
+  const { formations } = state;
+  const goal = formations.goals.get(name);
+  const last = formations.operationOf(name);
+  if (!goal) return refuseRequest('not_found', `topology ${name}`);
+  if (goal.orphanedAtMs !== undefined) return ok({ effect: 'unchanged', name });
+  if (last && isOpen(last))
+    return refuseRequest('conflict', `operation ${last.id} is changing ${name}; wait for its end`);
+  if (goal.beforeCanary)
+    return refuseRequest('conflict', `${name} has canaries; promote or revert them first`);
+  if (goal.clusters.length === 0)
+    return refuseRequest('conflict', `${name} has no clusters; delete it without --orphan`);
+  formations.putGoal(name, { ...goal, orphanedAtMs: atMs });
+  changes.changedResources.add(`Topology/${name}`);
+  changes.event(`topology/${name}`, 'is deleted, and its clusters go on');
+  return ok({ effect: 'deleted', name });
+};
+
+function endCanary(
+  context: ChangeContext,
+  name: string,
+  action: Extract<OperationAction, 'promote' | 'revert'>,
+) {
+  const { state } = context;
+  const present = state.resource('Topology', name);
+  const { beforeCanary = null } = state.formations.goals.get(name) ?? {};
+  const last = state.formations.operationOf(name);
+  if (!present) return refuseRequest('not_found', `topology ${name}`);
+  if (last && isOpen(last))
+    return refuseRequest('conflict', `operation ${last.id} is changing ${name}; wait for its end`);
+  if (beforeCanary === null)
+    return refuseRequest('conflict', `topology ${name} has no canaries that wait`);
+  beginOperation(context, { action, topology: name }, present);
+  if (action === 'revert') state.putResource(beforeCanary.resource);
+  return ok({ effect: 'changed', name } as const);
+}

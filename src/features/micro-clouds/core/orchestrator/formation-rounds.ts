@@ -1,0 +1,153 @@
+/**
+ * The leader's decisions about formed clusters: at the home of their nodes, and in a formed cluster
+ * itself. As for services (I1), one round is in flight at a time.
+ */
+import { isEqual } from '../../../../core/base/equal.ts';
+import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
+import type { ProposalTracker } from '../../../../core/orchestrator/leadership/proposal-tracker.ts';
+import type { Rounds } from '../../../../core/orchestrator/rounds.ts';
+import { type Formation, isNewer } from '../formation.ts';
+import { decideFormations } from './decide-formations.ts';
+import { decideOwnFormation } from './decide-own-formation.ts';
+import { FormationProgress } from './formation-progress.ts';
+import { isOpen } from './formation-records.ts';
+import type { FormationStep } from './formation-steps.ts';
+import { LostMembers } from './lost-members.ts';
+import { ScalingWatch } from './scaling-watch.ts';
+
+/**
+ * The most that counts between two checks. The clock may have been set, or this process stopped.
+ */
+const PASSED_MAX_MS = 2_000;
+
+export class FormationRounds implements Rounds {
+  readonly #context: OrchestratorContext;
+  readonly #proposals: ProposalTracker;
+  readonly #lost = new LostMembers();
+  readonly #progress = new FormationProgress();
+  readonly #scaling: ScalingWatch;
+  #checkedAtMs = 0;
+  #inFlight: number | null = null;
+  /** Anything has changed since the last round. */
+  #isDirty = true;
+  #isPaused = false;
+  /** What the last round proposed. Until time passes, the same again would change nothing. */
+  #proposed: readonly FormationStep[] = [];
+  /** The formation of this cluster, from its founder or from the home of its nodes. */
+  #received: Formation | null;
+
+  constructor(context: OrchestratorContext, proposals: ProposalTracker) {
+    this.#context = context;
+    this.#proposals = proposals;
+    this.#received = context.init.formation ?? null;
+    this.#scaling = new ScalingWatch(context);
+    const touch = () => this.touch();
+    context.feed.subscribe({
+      childChanged: touch,
+      sessionsChanged: touch,
+      childrenChanged: touch,
+      observationsReset: touch,
+    });
+  }
+
+  votersChanged(voters: readonly string[]): void {
+    this.#context.observations.voters = new Set(voters);
+    this.touch();
+  }
+
+  /** Also called when a topology has changed. */
+  touch(): void {
+    this.#isDirty = true;
+  }
+
+  timePassed(): void {
+    const { nowMs, observations, state } = this.#context;
+    const passedMs = Math.min(Math.max(nowMs - this.#checkedAtMs, 0), PASSED_MAX_MS);
+    this.#checkedAtMs = nowMs;
+    this.#proposed = [];
+    this.#lost.update({ observations, state }, passedMs);
+    this.#scaling.timePassed(passedMs);
+    if (this.#isWaiting || this.#lost.names.size > 0 || this.#scaling.steps.length > 0)
+      this.touch();
+  }
+
+  /** The home of the nodes has changed what this cluster consists of. */
+  formationReceived(formation: Formation): void {
+    this.#received = formation;
+  }
+
+  get isAnyDue(): boolean {
+    return this.#newFormation !== null || (this.#isDirty && this.#steps().length > 0);
+  }
+
+  decide(): void {
+    if (this.#inFlight !== null || this.#isPaused) return;
+    const formation = this.#newFormation;
+    if (formation !== null)
+      this.#inFlight = this.#proposals.propose({ type: 'ownFormation', formation });
+    else if (this.#isDirty) this.#decideSteps();
+  }
+
+  #decideSteps(): void {
+    this.#isDirty = false;
+    const steps = this.#steps();
+    if (steps.length === 0 || isEqual(steps, this.#proposed)) return;
+    this.#proposed = steps;
+    this.#scaling.stepsProposed();
+    this.#inFlight = this.#proposals.propose({ type: 'form', steps });
+  }
+
+  committed(proposal: number): void {
+    if (proposal !== this.#inFlight) return;
+    this.#inFlight = null;
+    this.#isDirty = true;
+  }
+
+  dropped(proposal: number): void {
+    if (proposal !== this.#inFlight) return;
+    this.#inFlight = null;
+    this.#isPaused = true;
+    this.#proposed = [];
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#isDirty = true;
+  }
+
+  get #newFormation(): Formation | null {
+    const { own } = this.#context.state.formations;
+    return this.#received !== null && isNewer(this.#received, own) ? this.#received : null;
+  }
+
+  /** Whether time alone may lead to a decision. */
+  get #isWaiting(): boolean {
+    const { formations } = this.#context.state;
+    return (
+      formations.own !== null ||
+      [...formations.clusters.values()].some(({ isSettled }) => !isSettled) ||
+      [...formations.goals.keys()].some((topology) => {
+        const operation = formations.operationOf(topology);
+        return operation !== undefined && isOpen(operation);
+      })
+    );
+  }
+
+  #steps(): readonly FormationStep[] {
+    const { areChildrenKnown, nowMs, observations, observingSinceMs, state } = this.#context;
+    const progress = this.#progress;
+    progress.update({ observations, state }, nowMs);
+    const lost = this.#lost.names;
+    const context = {
+      state,
+      observations,
+      nowMs,
+      observingSinceMs,
+      areChildrenKnown,
+      lost,
+      progress,
+    };
+    const steps = [...decideFormations(context), ...decideOwnFormation(context)];
+    return [...steps, ...this.#scaling.steps];
+  }
+}

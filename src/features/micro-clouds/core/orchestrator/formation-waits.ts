@@ -1,0 +1,63 @@
+/** Explains what the operation on a topology waits for, or why it has failed. */
+import { scopeOfInstance } from '../../../../core/access/scopes.ts';
+import { DEFAULT_NAMESPACE, namespaceOf } from '../../../../core/base/namespaces.ts';
+import { type FormationView, hasWork, reportOfCluster } from './child-formations.ts';
+import type { FormedCluster } from './formation-records.ts';
+
+/** Empty: nothing is missing. */
+export function explainWait(context: FormationView, topology: string): string {
+  const { formations } = context.state;
+  for (const cluster of formations.clustersOf(topology)) {
+    const text = explainCluster(context, cluster);
+    if (text !== '') return text;
+  }
+  for (const { members, name } of formations.goals.get(topology)?.clusters ?? [])
+    for (const { node } of members) {
+      const text = explainNode(context, node, name);
+      if (text !== '') return text;
+    }
+  return '';
+}
+
+function explainCluster(
+  context: FormationView,
+  { formation, isSettled, problems, topology }: FormedCluster,
+): string {
+  const { cluster, founder, meetingPoint, members } = formation;
+  const [instance] = context.state.instancesOn(cluster);
+  if (context.state.children.get(cluster)?.draining && instance && hasWork(context, cluster)) {
+    const name = describeInstance(instance.id, topology);
+    return `${name} has to find another place before ${cluster} can end${hintToStop(context, topology)}`;
+  }
+  if (members.length === 0) return `${cluster} has not ended`;
+  if (isSettled) return '';
+  if (problems.length > 0)
+    return `${cluster}: ${problems.map(({ node, reason }) => `${node}: ${reason}`).join('; ')}`;
+  if (!meetingPoint) return `${founder} has not started ${cluster}`;
+  const missing = reportOfCluster(context, cluster)?.missing ?? members.map(({ node }) => node);
+  return missing.length === 0
+    ? ''
+    : `${cluster} lacks ${missing.join(', ')}, to join at ${meetingPoint.url}`;
+}
+
+/** The readers of the topology may not see the instances of other namespaces. */
+function describeInstance(id: string, topology: string): string {
+  const { level, namespace } = scopeOfInstance(id);
+  const isOwn =
+    namespace === namespaceOf(topology) && (level === 0 || namespace === DEFAULT_NAMESPACE);
+  return isOwn ? id : 'an instance of another namespace';
+}
+
+/** Only a topology that is deleted can stop its work instead. */
+function hintToStop({ state }: FormationView, topology: string): string {
+  return state.formations.operationOf(topology)?.action === 'dissolve'
+    ? `, or it stops: tendril delete topology ${topology} --stop`
+    : '';
+}
+
+function explainNode({ observations, state }: FormationView, node: string, name: string): string {
+  const present = state.formations.clusterOf(node)?.formation.cluster;
+  if (present === name) return '';
+  if (present !== undefined) return `${name} lacks ${node}, which is still in ${present}`;
+  return observations.hasSession(node) ? '' : `${name} lacks ${node}, which is not at home`;
+}

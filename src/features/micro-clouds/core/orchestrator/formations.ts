@@ -1,0 +1,226 @@
+/**
+ * The part of the replicated state with formed clusters, topologies and operations (ADR 0025).
+ * Records are replaced as a whole, so that the index of nodes stays true.
+ *
+ *  M1. A node is a member of at most one formation, and of at most one topology.
+ */
+import { assert, must } from '../../../../core/base/assert.ts';
+import { limits } from '../../../../core/base/limits/limits.ts';
+import type { Formation } from '../formation.ts';
+import type { PlannedCluster } from '../plan-topology.ts';
+import {
+  type FormedCluster,
+  isOpen,
+  type OperationRecord,
+  type TopologyGoal,
+} from './formation-records.ts';
+
+export interface StoredFormations {
+  readonly nextNumber: number;
+  readonly own: Formation | null;
+  readonly clusters: readonly FormedCluster[];
+  readonly goals: readonly (readonly [string, TopologyGoal])[];
+  readonly operations: readonly OperationRecord[];
+  readonly buckets: readonly (readonly [string, TokenCount])[];
+}
+
+/** How many operations of a queue could begin at a time. Each one takes a token. */
+export interface TokenCount {
+  readonly tokens: number;
+  readonly atMs: number;
+}
+
+export interface NodeHolder {
+  readonly topology: string;
+  /** The name of the child. */
+  readonly cluster: string;
+}
+
+interface NodeIndex {
+  /** The cluster in which a node is a member. */
+  readonly clusters: ReadonlyMap<string, FormedCluster>;
+  /** For other nodes: the last cluster that they have left, if it still exists. */
+  readonly former: ReadonlyMap<string, FormedCluster>;
+  readonly holders: ReadonlyMap<string, NodeHolder>;
+}
+
+export class Formations {
+  /** The number of the next formation or operation. */
+  nextNumber = 1;
+  /** The formation of this cluster, if it was formed itself. */
+  own: Formation | null = null;
+  /** By the name of the child. */
+  readonly #clusters = new Map<string, FormedCluster>();
+  /** By the name of the topology. */
+  readonly #goals = new Map<string, TopologyGoal>();
+  /** By id, oldest first. */
+  readonly #operations = new Map<string, OperationRecord>();
+  /** By the name of the queue. */
+  readonly buckets = new Map<string, TokenCount>();
+  #index: NodeIndex | null = null;
+
+  get clusters(): ReadonlyMap<string, FormedCluster> {
+    return this.#clusters;
+  }
+
+  get goals(): ReadonlyMap<string, TopologyGoal> {
+    return this.#goals;
+  }
+
+  get operations(): ReadonlyMap<string, OperationRecord> {
+    return this.#operations;
+  }
+
+  takeNumber(): number {
+    return this.nextNumber++;
+  }
+
+  clustersOf(topology: string): FormedCluster[] {
+    return [...this.#clusters.values()].filter((cluster) => cluster.topology === topology);
+  }
+
+  /** The cluster to which a node of the pool belongs. */
+  clusterOf(node: string): FormedCluster | undefined {
+    return this.#nodes.clusters.get(node);
+  }
+
+  /** What a node of the pool has to know. Null: it belongs to no cluster. */
+  formationOf(node: string): Formation | null {
+    const { clusters, former } = this.#nodes;
+    return (clusters.get(node) ?? former.get(node))?.formation ?? null;
+  }
+
+  /** The topology and the cluster for which a node is reserved, or to which it belongs. */
+  holderOf(node: string): NodeHolder | null {
+    return this.#nodes.holders.get(node) ?? null;
+  }
+
+  putCluster(cluster: FormedCluster): void {
+    this.#clusters.set(cluster.formation.cluster, cluster);
+    this.#index = null;
+  }
+
+  removeCluster(name: string): void {
+    this.#clusters.delete(name);
+    this.#index = null;
+  }
+
+  putGoal(topology: string, goal: TopologyGoal): void {
+    this.#goals.set(topology, goal);
+    this.#index = null;
+  }
+
+  removeGoal(topology: string): void {
+    this.#goals.delete(topology);
+    this.#index = null;
+  }
+
+  /** `path`: as in a ScalingPolicy. A canary comes before the cluster that it may replace. */
+  plannedAt(path: string): PlannedCluster | undefined {
+    const [topology = '', region, cluster] = path.split('/');
+    return this.#goals
+      .get(topology)
+      ?.clusters.findLast((one) => one.region === region && one.cluster === cluster);
+  }
+
+  operationOf(topology: string): OperationRecord | undefined {
+    return this.#operations.get(this.#goals.get(topology)?.operation ?? '');
+  }
+
+  /** Adds or changes it. The last operation of a topology is never forgotten. */
+  putOperation(operation: OperationRecord): void {
+    if (this.#operations.get(operation.id)?.state !== operation.state) this.#index = null;
+    this.#operations.set(operation.id, operation);
+    if (this.#operations.size <= limits.operations) return;
+    const last = new Set([...this.#goals.values()].map((goal) => goal.operation));
+    for (const id of this.#operations.keys()) {
+      if (this.#operations.size <= limits.operations) return;
+      if (id !== operation.id && !last.has(id)) this.#operations.delete(id);
+    }
+  }
+
+  /** The last operation of a topology is not among them. */
+  operationsEndedBefore(ms: number): readonly string[] {
+    const last = new Set([...this.#goals.values()].map((goal) => goal.operation));
+    return [...this.#operations.values()].flatMap(({ endedAtMs, id }) =>
+      endedAtMs !== null && endedAtMs < ms && !last.has(id) ? [id] : [],
+    );
+  }
+
+  removeOperation(id: string): void {
+    this.#operations.delete(id);
+  }
+
+  /** Until an operation has succeeded, its topology may need the nodes that it had before. */
+  get #nodes(): NodeIndex {
+    if (this.#index) return this.#index;
+    const clusters = new Map<string, FormedCluster>();
+    const former = new Map<string, FormedCluster>();
+    const holders = new Map<string, NodeHolder>();
+    const hold = (node: string, holder: NodeHolder) => {
+      if (!holders.has(node)) holders.set(node, holder);
+    };
+    for (const cluster of this.#clusters.values()) {
+      const { formation, topology } = cluster;
+      for (const node of cluster.former) former.set(node, cluster);
+      for (const { node } of formation.members) {
+        clusters.set(node, cluster);
+        hold(node, { topology, cluster: formation.cluster });
+      }
+    }
+    for (const [topology, goal] of this.#goals) {
+      const operation = this.#operations.get(goal.operation);
+      const before = operation && isOpen(operation) ? (operation.before?.clusters ?? []) : [];
+      for (const { members, name } of [...goal.clusters, ...before])
+        for (const { node } of members) hold(node, { topology, cluster: name });
+    }
+    this.#index = { clusters, former, holders };
+    return this.#index;
+  }
+
+  toJSON(): StoredFormations {
+    return {
+      nextNumber: this.nextNumber,
+      own: this.own,
+      clusters: [...this.#clusters.values()],
+      goals: [...this.#goals],
+      operations: [...this.#operations.values()],
+      buckets: [...this.buckets],
+    };
+  }
+
+  /** `stored`: undefined in snapshots of earlier releases. */
+  restore(stored: StoredFormations | undefined): void {
+    this.nextNumber = stored?.nextNumber ?? 1;
+    this.own = stored?.own ?? null;
+    this.#index = null;
+    for (const map of [this.#clusters, this.#goals, this.#operations, this.buckets]) map.clear();
+    for (const cluster of stored?.clusters ?? []) this.putCluster(cluster);
+    for (const [topology, goal] of stored?.goals ?? []) this.putGoal(topology, goal);
+    for (const operation of stored?.operations ?? []) this.putOperation(operation);
+    for (const [queue, count] of stored?.buckets ?? []) this.buckets.set(queue, count);
+  }
+}
+
+/** Checks M1, for simulation and tests. */
+export function assertFormations(formations: Formations): void {
+  const holders = new Map<string, NodeHolder>();
+  const hold = (node: string, holder: NodeHolder, isSame: (other: NodeHolder) => boolean) => {
+    const other = holders.get(node) ?? holder;
+    assert(isSame(other), `M1: ${node} is in ${other.cluster} and ${holder.cluster}`);
+    holders.set(node, other);
+  };
+  for (const { formation, topology } of formations.clusters.values())
+    for (const { node } of formation.members)
+      hold(node, { topology, cluster: formation.cluster }, ({ cluster }) => {
+        return cluster === formation.cluster;
+      });
+  for (const [topology, goal] of formations.goals) {
+    must(formations.operations.get(goal.operation), `operation ${goal.operation}`);
+    const members = goal.clusters.flatMap((cluster) => cluster.members.map(({ node }) => node));
+    assert(new Set(members).size === members.length, `M1: ${topology} plans a node twice`);
+    for (const { members, name } of goal.clusters)
+      for (const { node } of members)
+        hold(node, { topology, cluster: name }, (other) => other.topology === topology);
+  }
+}

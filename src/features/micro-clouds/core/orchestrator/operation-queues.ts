@@ -1,0 +1,54 @@
+/**
+ * The queues in which operations on topologies wait (ADR 0025). Each has a token bucket, and limits
+ * how many operations run at once. A deletion waits for no queue, because it frees
+ * nodes.
+ */
+import { isPending } from '../../../../core/base/deadlines.ts';
+import {
+  DEFAULT_OPERATION_LIMITS,
+  type OperationLimits,
+} from '../../../../core/model/operation-limits.ts';
+import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import type { QueueSpec } from '../../../tasks/core/kinds/queue/schema.ts';
+import type { OperationRecord } from './formation-records.ts';
+
+export function operationLimitsOf(state: OrchestratorState, queue: string): OperationLimits {
+  const spec = state.resource('Queue', queue)?.spec as QueueSpec | undefined;
+  return spec?.operations ?? DEFAULT_OPERATION_LIMITS;
+}
+
+/** The longest pause before an operation is tried again. */
+export const RETRY_PAUSE_MAX_MS = 3_600_000;
+
+/** Why an operation that waits cannot begin now. Null: it can. */
+export function whyInQueue(
+  state: OrchestratorState,
+  { action, postponed, queue }: OperationRecord,
+  nowMs: number,
+): string | null {
+  if (postponed && isPending(postponed.untilMs, nowMs, 2 * RETRY_PAUSE_MAX_MS))
+    return postponed.reason;
+  if (action === 'dissolve') return null;
+  const { maxWorkers } = operationLimitsOf(state, queue);
+  const running = [...state.formations.operations.values()].filter(
+    (one) => one.queue === queue && one.state === 'IN_PROGRESS' && one.action !== 'dissolve',
+  );
+  if (running.length >= maxWorkers)
+    return `waits in the queue ${queue}, where ${running.length} operations run`;
+  return tokensOf(state, queue, nowMs) < 1
+    ? `waits in the queue ${queue}, where one more operation can begin soon`
+    : null;
+}
+
+/** Operations that began together may take more tokens than there are. */
+export function takeToken(state: OrchestratorState, queue: string, atMs: number): void {
+  const tokens = tokensOf(state, queue, atMs) - 1;
+  state.formations.buckets.set(queue, { tokens, atMs });
+}
+
+function tokensOf(state: OrchestratorState, queue: string, nowMs: number): number {
+  const { capacity, fillInterval } = operationLimitsOf(state, queue);
+  const { atMs, tokens } = state.formations.buckets.get(queue) ?? { tokens: capacity, atMs: nowMs };
+  const passedMs = isPending(atMs, nowMs, RETRY_PAUSE_MAX_MS) ? 0 : Math.abs(nowMs - atMs);
+  return Math.min(capacity, tokens + passedMs / Math.max(1, fillInterval));
+}

@@ -1,0 +1,192 @@
+/** Plans an operation on a topology: which nodes it reserves for which clusters (ADR 0025). */
+import { isEqual } from '../../../../core/base/equal.ts';
+import { ok, type Result, refused } from '../../../../core/base/result.ts';
+import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import { memberNamed } from '../formation.ts';
+import type { ScalingPolicySpec } from '../kinds/scaling-policy/schema.ts';
+import {
+  type PlannedCluster,
+  type PresentCluster,
+  planTopology,
+  type TopologyToPlan,
+} from '../plan-topology.ts';
+import { clustersOf, type TopologySpec } from '../topology.ts';
+import { type FormationView, holdersIn } from './child-formations.ts';
+import type { OperationRecord } from './formation-records.ts';
+import type { FormationStepOf } from './formation-steps.ts';
+import type { NodeHolder } from './formations.ts';
+import { clustersMovedTo } from './moved-clusters.ts';
+import { poolMembers } from './pool.ts';
+
+export interface PlanContext extends FormationView {
+  /** Whether all nodes have connected to this leader, or have had the time to. */
+  readonly areChildrenKnown: boolean;
+  /** Members that their clusters have missed for too long. */
+  readonly lost: ReadonlySet<string>;
+  /** Nodes that the same decision reserves for other topologies. */
+  readonly taken?: ReadonlyMap<string, NodeHolder>;
+}
+
+type Plan = Pick<FormationStepOf<'reserve'>, 'clusters' | 'hasCanaries'>;
+
+/** Returns what is missing if the operation cannot get its nodes. */
+export function planOperation(
+  context: PlanContext,
+  operation: OperationRecord,
+): Result<Plan, readonly string[]> {
+  const { action, before, topology } = operation;
+  const plain = (clusters: readonly PlannedCluster[]) => ok({ clusters, hasCanaries: false });
+  if (action === 'dissolve') return plain([]);
+  if (action === 'revert') return plain(before?.beforeCanary?.clusters ?? []);
+  const spec = specOf(context.state, topology);
+  if (action !== 'change' || spec.strategy.type !== 'canary' || !before) {
+    const planned = planWhole(context, operation);
+    return planned.ok ? plain(planned.value) : planned;
+  }
+  const canaries = planTopology(
+    {
+      ...{ name: topology, spec: { regions: canariesOf(spec) }, areCanaries: true },
+      present: presentClusters(before.clusters),
+      takenNames: namesOfOthers(context, topology),
+      selectionOf: selectionIn(context.state, { action, topology }),
+    },
+    poolMembers(context),
+  );
+  return canaries.ok
+    ? ok({ clusters: [...before.clusters, ...canaries.value], hasCanaries: true })
+    : canaries;
+}
+
+/** The whole topology, from free nodes and those that it has. */
+export function planWhole(
+  context: PlanContext,
+  operation: Pick<OperationRecord, 'action' | 'topology'> & Partial<OperationRecord>,
+): Result<readonly PlannedCluster[], readonly string[]> {
+  const { lost, state, taken } = context;
+  const { action, topology } = operation;
+  const { strategy, ...spec } = specOf(state, topology);
+  const moved = clustersMovedTo(state, taken, operation);
+  const own = state.formations.goals.get(topology)?.clusters ?? [];
+  const holders = new Set([...own, ...moved].flatMap(({ name }) => holdersIn(context, name)));
+  const toPlan: TopologyToPlan = {
+    ...{ name: topology, spec, holders },
+    present: [...presentClusters(own), ...presentClusters(moved)],
+    takenNames: namesOfOthers(context, topology),
+    selectionOf: selectionIn(state, operation),
+    // The other clusters stay as they are.
+    lost: action === 'scale' ? new Set() : lost,
+  };
+  const nodes = new Set(moved.flatMap(({ members }) => members.map(({ node }) => node)));
+  const pool = poolMembers(context).map((member) =>
+    nodes.has(member.name) ? { ...member, topology } : member,
+  );
+  const planned = planTopology(toPlan, pool);
+  if (!planned.ok) return planned;
+  const isAutomatic = action === 'replace' || action === 'scale';
+  const dropped = isAutomatic ? findDropped(context, own, planned.value) : [];
+  if (dropped.length > 0) return refused(dropped);
+  if (strategy.type === 'recreate' && !isAutomatic)
+    return ok(planned.value.map((cluster) => asNewCluster(state, cluster)));
+  const renamed = planned.value.flatMap((cluster) => findRenamed(state, cluster));
+  return renamed.length > 0 ? refused(renamed) : planned;
+}
+
+/** Names each node with a volume that the plan would take from its cluster. */
+function findDropped(
+  context: PlanContext,
+  present: readonly PlannedCluster[],
+  planned: readonly PlannedCluster[],
+): readonly string[] {
+  return present.flatMap(({ members, name }) => {
+    const kept = planned.find((cluster) => cluster.name === name)?.members ?? [];
+    const isDropped = (node: string) =>
+      members.some((one) => one.node === node) && !kept.some((one) => one.node === node);
+    return holdersIn(context, name)
+      .filter(isDropped)
+      .map((node) => `${node} holds a volume of ${name}`);
+  });
+}
+
+/** The clusters that other topologies have, or will have. */
+function namesOfOthers({ state: { formations }, taken }: PlanContext, topology: string): string[] {
+  const holders = [
+    ...[...formations.goals].flatMap(([owner, { clusters }]) =>
+      clusters.map(({ name }) => ({ topology: owner, cluster: name })),
+    ),
+    ...[...formations.clusters].map(([cluster, one]) => ({ topology: one.topology, cluster })),
+    ...(taken?.values() ?? []),
+  ];
+  return holders.filter((one) => one.topology !== topology).map(({ cluster }) => cluster);
+}
+
+/**
+ * The leader keeps the number of nodes that a cluster has. Users change it only where no
+ * ScalingPolicy does.
+ */
+function selectionIn(
+  state: OrchestratorState,
+  {
+    action,
+    scaled,
+    topology,
+  }: Pick<OperationRecord, 'action' | 'topology'> & Partial<OperationRecord>,
+): NonNullable<TopologyToPlan['selectionOf']> {
+  const policies = state.resourcesOf('ScalingPolicy').map(({ spec }) => spec as ScalingPolicySpec);
+  return ({ cluster, region, spec }) => {
+    if (spec.count === undefined) return null;
+    const path = `${topology}/${region}/${cluster}`;
+    const policy = policies.find((one) => one.cluster === path);
+    const isKept = policy !== undefined || action === 'replace' || action === 'scale';
+    const present = isKept ? state.formations.plannedAt(path)?.count : undefined;
+    const count = scaled?.path === path ? scaled.count : (present ?? spec.count);
+    return { count, prefer: policy?.prefer ?? '' };
+  };
+}
+
+/** Canaries come first, because they replace the clusters beside which they were formed. */
+function presentClusters(clusters: readonly PlannedCluster[]): readonly PresentCluster[] {
+  return clusters.toReversed().map(({ cluster, members, name, region }) => {
+    return { name, region, cluster, nodes: members.map(({ node }) => node) };
+  });
+}
+
+/** With the strategy `recreate`, every change is a new cluster. */
+function asNewCluster({ formations }: OrchestratorState, planned: PlannedCluster): PlannedCluster {
+  const present = formations.clusters.get(planned.name)?.formation;
+  const members = present?.members.map(({ isVoter: _, ...member }) => member);
+  return !present || isEqual(members, planned.members)
+    ? planned
+    : { ...planned, replaces: present.firstNumber };
+}
+
+/** The cluster knows its nodes by their names. */
+function findRenamed(
+  { formations }: OrchestratorState,
+  { cluster, members, name, region }: PlannedCluster,
+): readonly string[] {
+  const present = formations.clusters.get(name)?.formation;
+  return members.flatMap(({ name, node }) => {
+    const before = present && memberNamed(present, node);
+    return !before || before.name === name
+      ? []
+      : [`${region}/${cluster}: ${node} is called ${before.name} there, and keeps this name`];
+  });
+}
+
+/** At least one cluster. */
+function canariesOf({ regions, strategy: { share = 1 } }: TopologySpec): TopologySpec['regions'] {
+  const clusters = clustersOf({ regions }).sort((a, b) =>
+    `${a.region}/${a.cluster}` < `${b.region}/${b.cluster}` ? -1 : 1,
+  );
+  const canaries: TopologySpec['regions'] = {};
+  for (const { cluster, region, spec } of clusters.slice(
+    0,
+    Math.ceil((clusters.length * share) / 100),
+  ))
+    canaries[region] = { ...canaries[region], [cluster]: spec };
+  return canaries;
+}
+
+function specOf(state: OrchestratorState, topology: string): TopologySpec {
+  return state.resource('Topology', topology)?.spec as TopologySpec; // parsed when it was applied
+}

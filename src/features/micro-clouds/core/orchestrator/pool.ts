@@ -1,0 +1,32 @@
+/** The free nodes of this orchestrator, and those that work in clusters formed from its pool. */
+
+import { summaryOf } from '../../../../core/orchestrator/children/node-labels.ts';
+import { labelsOfNode } from '../pool.ts';
+import type { PoolMember } from '../pool-member.ts';
+import type { FormationView } from './child-formations.ts';
+import type { NodeHolder } from './formations.ts';
+
+/** `taken`: nodes that are being reserved now. */
+export function poolMembers({
+  observations,
+  state,
+  taken,
+}: FormationView & { readonly taken?: ReadonlyMap<string, NodeHolder> | undefined }): PoolMember[] {
+  return [...state.children.values()].flatMap((member) => {
+    const { record } = member;
+    if (!record.isFree) return [];
+    const { name, publicKeyFingerprint } = record;
+    const link = observations.children.get(name);
+    const summary = link ? summaryOf(member, link) : null;
+    const holder = taken?.get(name) ?? state.formations.holderOf(name);
+    return [
+      {
+        ...{ name, publicKeyFingerprint, position: summary?.groups[0]?.position },
+        labels: summary && labelsOfNode(summary),
+        cluster: holder?.cluster ?? null,
+        topology: holder?.topology ?? null,
+        isConnected: observations.hasSession(name),
+      },
+    ];
+  });
+}

@@ -1,0 +1,166 @@
+/**
+ * Follows the load of clusters with a ScalingPolicy, and begins an operation if the load stays too
+ * high or too low. All of this is in the memory of the leader, and a new leader begins again.
+ */
+import { backOffMs } from '../../../../core/base/back-off.ts';
+import { formatDuration } from '../../../../core/base/duration.ts';
+import { isEqual } from '../../../../core/base/equal.ts';
+import { ok, type Result, refused } from '../../../../core/base/result.ts';
+import type { Summary } from '../../../../core/model/messages/summary.ts';
+import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
+import {
+  type ClusterLoad,
+  type CountChoice,
+  chooseCount,
+  loadOf,
+} from '../kinds/scaling-policy/choose-count.ts';
+import type { ScalingPolicySpec } from '../kinds/scaling-policy/schema.ts';
+import { reportOfCluster } from './child-formations.ts';
+import { isOpen } from './formation-records.ts';
+import type { FormationStepOf } from './formation-steps.ts';
+import { planWhole } from './plan-operation.ts';
+
+/** The longest pause after attempts that have failed. */
+const PAUSE_MAX_MS = 3_600_000;
+
+export interface ScalingStatus {
+  /** In whole percent. Null: it is not known. */
+  readonly load: ClusterLoad | null;
+  /** Why the number of nodes stays as it is, or what will change it. */
+  readonly reason: string;
+}
+
+type ScaleStep = FormationStepOf<'scale'>;
+
+/** A change that the load demands. */
+interface Demand {
+  /** How many nodes the cluster has. */
+  readonly count: number;
+  readonly isGrowth: boolean;
+  /** For how long, since it began or was tried last. */
+  readonly heldMs: number;
+  /** Each further attempt waits twice as long. */
+  readonly attempts: number;
+  /** Why the last attempt was not possible. */
+  readonly problem: string;
+  /** Null: it is not due. */
+  readonly step: ScaleStep | null;
+}
+
+export class ScalingWatch {
+  readonly #context: OrchestratorContext;
+  readonly #demands = new Map<string, Demand>();
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+    context.feed.subscribe({
+      observationsReset: () => {
+        context.scaling.clear();
+        this.#demands.clear();
+      },
+    });
+  }
+
+  /** The changes that are due. */
+  get steps(): readonly ScaleStep[] {
+    return [...this.#demands.values()].flatMap(({ step }) => step ?? []);
+  }
+
+  /** Each attempt begins one operation, even if that fails at once. */
+  stepsProposed(): void {
+    for (const [policy, demand] of this.#demands)
+      if (demand.step) this.#demands.set(policy, { ...demand, step: null });
+  }
+
+  timePassed(passedMs: number): void {
+    const { scaling, state } = this.#context;
+    for (const name of [...scaling.keys()]) {
+      if (state.resource('ScalingPolicy', name)) continue;
+      scaling.delete(name);
+      this.#demands.delete(name);
+    }
+    for (const { name, spec } of state.resourcesOf('ScalingPolicy')) {
+      const status = this.#follow(name, spec as ScalingPolicySpec, passedMs);
+      if (isEqual(status, scaling.get(name))) continue;
+      scaling.set(name, status);
+      this.#context.emit({ type: 'changed', kind: 'resource', name: `ScalingPolicy/${name}` });
+    }
+  }
+
+  #follow(policy: string, spec: ScalingPolicySpec, passedMs: number): ScalingStatus {
+    const before = this.#demands.get(policy);
+    const measured = measureCluster(this.#context, spec.cluster);
+    if (!measured.ok) {
+      // An operation may be an attempt that fails, so the attempts still count.
+      if (before) this.#demands.set(policy, { ...before, heldMs: 0, step: null });
+      return { load: null, reason: measured.error };
+    }
+    const { count, summary } = measured.value;
+    const { cpu, memory } = loadOf(summary);
+    const load = { cpu: Math.round(cpu), memory: Math.round(memory) };
+    const choice = chooseCount(spec, count, summary);
+    if (choice.count === count) {
+      this.#demands.delete(policy);
+      return { load, reason: choice.reason };
+    }
+    const isGrowth = choice.count > count;
+    const isSame = before?.count === count && before.isGrowth === isGrowth;
+    const { attempts, heldMs, problem, step } = isSame ? before : NEW_DEMAND;
+    const demand = { count, isGrowth, attempts, problem, step, heldMs: heldMs + passedMs };
+    const pauseMs = backOffMs(attempts, choice.afterMs, Math.max(choice.afterMs, PAUSE_MAX_MS));
+    const isDue = step === null && demand.heldMs >= pauseMs;
+    const next = isDue ? this.#attempt(policy, spec.cluster, demand, choice) : demand;
+    this.#demands.set(policy, next);
+    const plan = `if this lasts ${formatDuration(pauseMs)}, count becomes ${choice.count}`;
+    return { load, reason: next.problem || `${choice.reason}; ${plan}` };
+  }
+
+  /** The step is due if the pool has the nodes. */
+  #attempt(policy: string, path: string, demand: Demand, choice: CountChoice): Demand {
+    const { areChildrenKnown, observations, state } = this.#context;
+    const context = { areChildrenKnown, observations, state, lost: new Set<string>() };
+    const [topology = ''] = path.split('/');
+    const attempted = { ...demand, heldMs: 0, attempts: demand.attempts + 1 };
+    // If there are too few nodes for the whole change, one more is better than none.
+    const least = demand.count + (demand.isGrowth ? 1 : -1);
+    let problem = '';
+    for (const count of new Set([choice.count, least])) {
+      const cluster = { path, count };
+      const planned = planWhole(context, { action: 'scale', topology, scaled: cluster });
+      if (planned.ok) {
+        const step = { do: 'scale', policy, cluster, reason: choice.reason } as const;
+        return { ...attempted, problem: '', step };
+      }
+      problem = planned.error.join('; ');
+    }
+    const message = `${choice.reason}, but ${problem}`;
+    this.#context.addEvent({ level: 'warning', subject: `scalingpolicy/${policy}`, message });
+    return { ...attempted, problem: message };
+  }
+}
+
+const NEW_DEMAND = { attempts: 0, heldMs: 0, problem: '', step: null } as const;
+
+/** Returns how many nodes the cluster has selected, or why it cannot change now. */
+function measureCluster(
+  context: Pick<OrchestratorContext, 'observations' | 'state'>,
+  path: string,
+): Result<{ readonly count: number; readonly summary: Summary }, string> {
+  const { formations } = context.state;
+  const [topology = ''] = path.split('/');
+  const operation = formations.operationOf(topology);
+  const { count, name = '' } = formations.plannedAt(path) ?? {};
+  if (operation && isOpen(operation))
+    return refused(`operation ${operation.id} is changing ${topology}`);
+  if (count === undefined) return refused(`there is no cluster ${path} that selects nodes`);
+  const { beforeCanary, orphanedAtMs } = formations.goals.get(topology) ?? {};
+  if (beforeCanary) return refused(`${topology} has canaries that wait`);
+  if (orphanedAtMs !== undefined) return refused(`${topology} was deleted without its clusters`);
+  const unsettled = formations.clustersOf(topology).find(({ isSettled }) => !isSettled);
+  if (unsettled) return refused(`${unsettled.formation.cluster} is not complete`);
+  const report = reportOfCluster(context, name);
+  const summary = context.observations.children.get(name)?.summary;
+  if (!report || !summary) return refused(`${name} is not connected`);
+  if (report.missing.length > 0) return refused(`${name} lacks ${report.missing.join(', ')}`);
+  return summary.nodes > 0 ? ok({ count, summary }) : refused(`no node of ${name} accepts work`);
+}

@@ -1,0 +1,219 @@
+/** Clusters that grow and shrink with their load. The simulation of formations has real members. */
+import { describe, expect, test } from 'vitest';
+import { must } from '../../../../core/base/assert.ts';
+import { mergeSummaries } from '../../../../core/capacity/summaries.ts';
+import { summary, TestOrchestrator } from '../../../../core/orchestrator/testing/site.ts';
+import { scalingPolicyKind } from '../kinds/scaling-policy/kind.ts';
+import { scalingPolicySchema } from '../kinds/scaling-policy/schema.ts';
+import { topologySpecSchema } from '../topology.ts';
+
+const CLUSTER = 'milan-north-m1';
+const KEY = 'f'.repeat(64);
+
+/** A home with free nodes, and a cluster that reports the load. */
+class ScaledSite extends TestOrchestrator {
+  readonly nodes: readonly string[];
+  load = 0.5;
+
+  constructor(...nodes: readonly string[]) {
+    super();
+    this.nodes = nodes;
+    for (const node of nodes) this.freeNode(node, node === 'b' ? { gpu: 'nvidia' } : {});
+  }
+
+  applyTopology(count: number, cluster: object = { select: 'os!=x', count }) {
+    const spec = topologySpecSchema.parse({ regions: { north: { m1: cluster } } });
+    const topology = { kind: 'Topology', name: 'milan', labels: {} };
+    return this.request({ type: 'applyResource', ...topology, spec });
+  }
+
+  applyPolicy(more: object = {}, name = 'm1') {
+    const spec = { cluster: 'milan/north/m1', min: 1, max: 3, ...more };
+    const header = { apiVersion: 'tendril/v1', kind: 'ScalingPolicy', metadata: { name } };
+    const parsed = scalingPolicySchema.parse({ ...header, spec });
+    return this.request(scalingPolicyKind.applyRequest({ ...parsed.metadata, spec: parsed.spec }));
+  }
+
+  /** The cluster does at once what its home wants. */
+  live(ms: number): void {
+    for (let passed = 0; passed < ms; passed += 1_000) {
+      const formed = this.core.state.formations.clusters.get(CLUSTER)?.formation;
+      if (formed && !formed.meetingPoint) {
+        const { founder: node = '', number } = formed;
+        const found = { type: 'foundCluster', node, number, url: 'https://n:7443' } as const;
+        this.request({ ...found, caFingerprint: KEY, publicKeyFingerprint: KEY });
+      }
+      if (this.core.state.children.has(CLUSTER)) this.#greetHome();
+      this.pass(1_000, ...this.nodes);
+    }
+  }
+
+  #greetHome(): void {
+    const { members, number } = must(
+      this.core.state.formations.clusters.get(CLUSTER),
+      CLUSTER,
+    ).formation;
+    const all = mergeSummaries(members.map(({ node }) => summary(node)));
+    const hello = { type: 'hello', protocol: 1, kind: 'cluster', epoch: 'e1' } as const;
+    this.step({
+      type: 'childMessageReceived',
+      child: CLUSTER,
+      message: {
+        ...{ ...hello, session: `s${this.nowMs}`, software: this.software, instances: [] },
+        version: this.versions.get(CLUSTER) ?? 0,
+        summary: { ...all, load: this.load },
+        formation: { number, missing: [], ownServices: 0 },
+      },
+    });
+  }
+
+  get members(): readonly string[] {
+    const { members = [] } = this.core.state.formations.clusters.get(CLUSTER)?.formation ?? {};
+    return members.map(({ node }) => node);
+  }
+
+  get policy() {
+    return must(scalingPolicyKind.view('m1', this.core.viewContext(this.nowMs)), 'the policy');
+  }
+
+  get operations() {
+    return [...this.core.state.formations.operations.values()].map(({ action, state }) => {
+      return `${action} ${state}`;
+    });
+  }
+}
+
+function siteWithPolicy(policy: object = {}): ScaledSite {
+  const site = new ScaledSite('a', 'b', 'c', 'd');
+  site.applyTopology(2);
+  site.live(5_000);
+  site.applyPolicy(policy);
+  return site;
+}
+
+describe('a cluster with a policy', () => {
+  test('grows when its load has been high for long enough, and up to max', () => {
+    const site = siteWithPolicy();
+    site.load = 0.9;
+    site.live(110_000);
+    expect(site.members).toEqual(['a', 'b']);
+    expect(site.policy.reason).toBe('cpu is at 90%, above 75%; if this lasts 2m, count becomes 3');
+    site.live(20_000);
+    expect(site.members).toEqual(['a', 'b', 'c']);
+    expect(site.operations).toEqual(['form CREATED', 'scale CREATED']);
+    expect(site.policy).toMatchObject({
+      nodes: 3,
+      load: { cpu: 90, memory: 0 },
+      lastChange: {
+        state: 'CREATED',
+        message: 'changes milan/north/m1 from 2 to 3 nodes: cpu is at 90%, above 75%',
+      },
+    });
+    site.live(300_000);
+    expect(site.members).toHaveLength(3);
+  });
+
+  test('begins to count again after a peak', () => {
+    const site = siteWithPolicy();
+    for (const load of [0.9, 0.5, 0.9, 0.5]) {
+      site.load = load;
+      site.live(100_000);
+    }
+    expect(site.operations).toEqual(['form CREATED']);
+  });
+
+  test('stays as it is while it is not connected', () => {
+    const site = siteWithPolicy();
+    site.load = 0.9;
+    site.live(60_000);
+    site.step({ type: 'childLinkClosed', child: CLUSTER });
+    site.pass(300_000, ...site.nodes);
+    expect(site.policy.reason).toBe('milan-north-m1 is not connected');
+    site.live(100_000);
+    expect(site.operations).toEqual(['form CREATED']);
+    site.live(30_000);
+    expect(site.operations).toEqual(['form CREATED', 'scale CREATED']);
+  });
+
+  test('shrinks when there is little to do, and keeps the nodes that it prefers', () => {
+    const site = siteWithPolicy({ prefer: 'gpu', down: { for: '1m' } });
+    site.load = 0.1;
+    site.live(80_000);
+    expect(site.members).toEqual(['b']);
+    expect(site.core.state.formations.holderOf('a')).toBeNull();
+  });
+
+  test('keeps its nodes when its topology is applied again, or changed', () => {
+    const site = siteWithPolicy();
+    site.load = 0.9;
+    site.live(130_000);
+    expect(site.applyTopology(2)).toMatchObject({ value: { effect: 'unchanged' } });
+    const changed = { select: 'os!=x', count: 2, retention: '2h' };
+    expect(site.applyTopology(2, changed)).toMatchObject({ value: { effect: 'changed' } });
+    site.live(10_000);
+    expect(site.members).toHaveLength(3);
+  });
+
+  test('is left alone when its topology names its nodes', () => {
+    const site = siteWithPolicy();
+    site.applyTopology(0, { nodes: { c: {} } });
+    site.load = 0.9;
+    site.live(300_000);
+    expect(site.members).toEqual(['c']);
+    expect(site.policy).toMatchObject({
+      nodes: null,
+      reason: 'there is no cluster milan/north/m1 that selects nodes',
+    });
+  });
+
+  test('is left alone when its topology was deleted without it', () => {
+    const site = siteWithPolicy();
+    site.request({ type: 'orphanTopology', name: 'milan' });
+    site.load = 0.9;
+    site.live(300_000);
+    expect(site.members).toEqual(['a', 'b']);
+    expect(site.policy.reason).toBe('milan was deleted without its clusters');
+  });
+
+  test('says once for each attempt that the pool has too few nodes, and writes nothing', () => {
+    const site = siteWithPolicy({ max: 9, step: 3, up: { for: '10s' } });
+    site.load = 0.9;
+    site.live(60_000);
+    expect(site.members).toHaveLength(4);
+    const entries = site.entries.length;
+    site.live(400_000);
+    expect(site.entries).toHaveLength(entries);
+    expect(site.policy.reason).toContain('nodes for "os!=x": 5 needed, 4 available');
+    const warnings = site.core.eventsAfter(0).filter(({ level }) => level === 'warning');
+    expect(warnings.length).toBeGreaterThan(2);
+    expect(warnings.length).toBeLessThan(8);
+  });
+});
+
+test.each([
+  ['rome/north/m1', 'there is no topology rome'],
+  ['milan/south/m1', 'there is no milan/south/m1, but milan/north/m1'],
+  ['milan/north/m1', 'milan/north/m1 already has the policy m1'],
+])('a policy for %s is refused', (cluster, message) => {
+  expect(siteWithPolicy().applyPolicy({ cluster }, 'other')).toMatchObject({
+    error: { code: 'invalid_manifest', details: [{ field: 'spec.cluster', message }] },
+  });
+});
+
+test('a policy for a cluster with named nodes only is refused', () => {
+  const site = new ScaledSite('a');
+  site.applyTopology(1, { nodes: { a: {} } });
+  expect(site.applyPolicy()).toMatchObject({
+    error: { details: [{ message: expect.stringContaining('it needs `select` and `count`') }] },
+  });
+});
+
+test('a topology whose change has failed is ready again when it is applied as before', () => {
+  const site = new ScaledSite('a', 'b');
+  for (const count of [2, 9, 2]) {
+    expect(site.applyTopology(count)).toMatchObject({ ok: true });
+    site.live(15_000);
+  }
+  expect(site.operations).toEqual(['form CREATED', 'change FAILED', 'change CREATED']);
+  expect(site.members).toHaveLength(2);
+});

@@ -1,0 +1,68 @@
+/** Begins and ends the operations on topologies, and records their steps (ADR 0025). */
+import { must } from '../../../../core/base/assert.ts';
+import { limits } from '../../../../core/base/limits/limits.ts';
+import type { Changes } from '../../../../core/orchestrator/state/changes.ts';
+import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import type { TopologySpec } from '../topology.ts';
+import { isOpen, type OperationRecord, type TopologyGoal } from './formation-records.ts';
+
+export interface ChangeContext {
+  readonly state: OrchestratorState;
+  readonly atMs: number;
+  readonly changes: Changes;
+}
+
+const NO_CLUSTERS: Omit<TopologyGoal, 'operation'> = { clusters: [], beforeCanary: null };
+
+/** `resource`: the topology before the change. */
+export function beginOperation(
+  { atMs, changes, state }: ChangeContext,
+  { action, scaled, topology }: Pick<OperationRecord, 'action' | 'scaled' | 'topology'>,
+  resource: ResourceRecord | undefined,
+): void {
+  const { formations } = state;
+  const { beforeCanary, clusters } = formations.goals.get(topology) ?? NO_CLUSTERS;
+  const id = `op-${formations.takeNumber()}`;
+  const { spec } = must(state.resource('Topology', topology), topology);
+  const { queue } = spec as TopologySpec; // parsed when it was applied
+  formations.putOperation({
+    ...{ id, topology, action, scaled, state: 'PENDING', reason: '' },
+    ...{ createdAtMs: atMs, endedAtMs: null, steps: [], queue, postponed: null, together: [] },
+    before: clusters.length > 0 && resource ? { resource, clusters, beforeCanary } : null,
+  });
+  formations.putGoal(topology, { clusters, beforeCanary, operation: id });
+  changes.changedResources.add(`Topology/${topology}`);
+}
+
+/** Records how it has ended. */
+export function endOperation(
+  context: ChangeContext,
+  operation: OperationRecord,
+  outcome: { readonly state: 'CREATED' | 'FAILED'; readonly reason: string },
+): void {
+  const { formations } = context.state;
+  const { id, topology } = operation;
+  const hasFailed = outcome.state === 'FAILED';
+  const message = hasFailed ? `has failed: ${outcome.reason}` : 'is complete';
+  note(context, topology, `operation/${id}`, message, hasFailed ? 'warning' : 'info');
+  const noted = must(formations.operations.get(id), id);
+  formations.putOperation({ ...noted, ...outcome, endedAtMs: context.atMs });
+}
+
+/** Adds an event, and a step to the open operation of the topology. */
+export function note(
+  { atMs, changes, state: { formations } }: ChangeContext,
+  topology: string,
+  subject: string,
+  message: string,
+  level: 'info' | 'warning' = 'info',
+): void {
+  changes.event(subject, message, level);
+  changes.changedResources.add(`Topology/${topology}`);
+  const operation = formations.operationOf(topology);
+  if (!operation || !isOpen(operation)) return;
+  const steps = [...operation.steps, { atMs, subject, message }];
+  if (steps.length > limits.operationSteps) steps.splice(1, 1);
+  formations.putOperation({ ...operation, steps });
+}

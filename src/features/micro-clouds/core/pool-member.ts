@@ -1,0 +1,22 @@
+/**
+ * A node that has joined as a free node, as the planner of topologies sees it. It may belong to a
+ * cluster by now.
+ */
+import type { Position } from '../../../core/model/spec/service.ts';
+
+export interface PoolMember {
+  readonly name: string;
+  /**
+   * With the built-in ones, such as `memory`. Null: the orchestrator has restarted since the node
+   * left for its cluster.
+   */
+  readonly labels: Readonly<Record<string, string>> | null;
+  readonly position: Position | undefined;
+  readonly publicKeyFingerprint: string;
+  /** The cluster that the node belongs to, or is reserved for. Null: it is free. */
+  readonly cluster: string | null;
+  /** The topology of this cluster. */
+  readonly topology: string | null;
+  /** Whether it is connected with its home. A node that works in a cluster is not. */
+  readonly isConnected: boolean;
+}

@@ -1,0 +1,63 @@
+/**
+ * Selects nodes that are near each other, so that a cluster is fast and fails as a whole rarely:
+ * first those of one network, then by distance.
+ */
+import { must } from '../../../core/base/assert.ts';
+import { distanceKm, HALF_WAY_ROUND_KM } from '../../../core/capacity/geo.ts';
+import type { PoolMember } from './pool-member.ts';
+
+/** The label with the network of a node, such as `192.168.7.0/24`. */
+export const NETWORK_LABEL = 'network';
+
+/** Private networks of different sites can have the same addresses. */
+const SAME_SITE_KM = 25;
+
+/**
+ * A cluster is tried around this many nodes. So the time stays linear in the size of the pool.
+ */
+const CENTRES_MAX = 64;
+
+/**
+ * Returns `count` of the candidates, or fewer if there are not enough. `members`: nodes that the
+ * cluster has already. The same input gives the same result, in any order.
+ */
+export function selectNear(
+  candidates: readonly PoolMember[],
+  count: number,
+  members: readonly PoolMember[],
+): readonly PoolMember[] {
+  const sorted = candidates.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  if (sorted.length <= count) return sorted;
+  const centres = members.length > 0 ? members.slice(0, 1) : spreadOver(sorted, CENTRES_MAX);
+  let best: readonly PoolMember[] = [];
+  let leastKm = Number.POSITIVE_INFINITY;
+  for (const centre of centres) {
+    const near = sorted
+      .map((node) => ({ node, km: separationKm(centre, node) }))
+      .sort((a, b) => a.km - b.km)
+      .slice(0, count);
+    const km = near.reduce((sum, one) => sum + one.km, 0);
+    if (km >= leastKm) continue;
+    leastKm = km;
+    best = near.map(({ node }) => node);
+  }
+  return best;
+}
+
+function spreadOver(nodes: readonly PoolMember[], most: number): readonly PoolMember[] {
+  const step = Math.max(1, nodes.length / most);
+  const picked: PoolMember[] = [];
+  for (let at = 0; at < nodes.length; at += step)
+    picked.push(must(nodes[Math.floor(at)], 'a node'));
+  return picked;
+}
+
+/** 0 in one network. Nodes without a position count as far away. */
+function separationKm(one: PoolMember, other: PoolMember): number {
+  if (one.name === other.name) return 0;
+  const network = one.labels?.[NETWORK_LABEL];
+  const isOneNetwork = network !== undefined && network === other.labels?.[NETWORK_LABEL];
+  if (!one.position || !other.position) return isOneNetwork ? 0 : HALF_WAY_ROUND_KM;
+  const km = distanceKm(one.position, other.position);
+  return isOneNetwork && km < SAME_SITE_KM ? 0 : km;
+}

@@ -1,0 +1,123 @@
+/**
+ * The spec of a Topology: regions with clusters, which are formed from free nodes (ADR 0025). The
+ * nodes of a cluster are named, or selected by their labels.
+ */
+import * as z from 'zod/mini';
+import { DURATION_PATTERN, parseDurationMs } from '../../../core/base/duration.ts';
+import { boundedString } from '../../../core/base/length-checks.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { labelsSchema } from '../../../core/model/labels.ts';
+import { fullNameSchema } from '../../../core/model/names.ts';
+import { DEFAULT_QUEUE } from '../../../core/model/operation-limits.ts';
+import { quantity } from '../../../core/model/spec/fields.ts';
+import { nameSchema } from '../../../core/model/spec/service.ts';
+import { LEADERSHIP_MODES } from '../../../core/model/views/replicas.ts';
+
+const namedNodeSchema = z.strictObject({
+  /** Its name in the cluster. Default: the one that it has. */
+  name: z.optional(nameSchema),
+  /** Replaces the labels of the whole cluster for this node. */
+  labels: z.optional(labelsSchema),
+});
+
+const retentionSchema = quantity(
+  parseDurationMs,
+  DURATION_PATTERN,
+  'a duration such as 24h, at most 30d',
+  60_000,
+  limits.retentionMs,
+);
+
+const clusterSchema = z
+  .strictObject({
+    /** By the names that the nodes have in the pool. */
+    nodes: z._default(z.record(nameSchema, namedNodeSchema), {}),
+    /** Labels of further nodes, such as `arch=arm64,memory>=1GB`. They are near each other. */
+    select: z.optional(boundedString(limits.selectorLength).check(z.minLength(1))),
+    /** How many nodes are selected. */
+    count: z.optional(z.int().check(z.minimum(1), z.maximum(limits.formationMembers))),
+    /** Labels that its nodes get. */
+    labels: z._default(labelsSchema, {}),
+    /** Nodes that replicate its orchestrator and vote. Default: three if it has three nodes. */
+    voters: z.optional(z.int().check(z.minimum(1), z.maximum(limits.orchestratorVoters))),
+    leadership: z._default(z.enum(LEADERSHIP_MODES), 'standing'),
+    /** How long it remembers the use of CPU, memory and disk of its nodes. Default: 24 hours. */
+    retention: z.optional(retentionSchema),
+  })
+  .check(
+    z.refine(({ count, select }) => (count === undefined) === (select === undefined), {
+      path: ['count'],
+      error: 'select and count belong together: which nodes, and how many',
+    }),
+    z.refine(({ nodes, select }) => select !== undefined || Object.keys(nodes).length > 0, {
+      path: ['nodes'],
+      error: 'a cluster needs nodes: name them here, or use select and count',
+    }),
+  );
+export type ClusterSpec = z.output<typeof clusterSchema>;
+
+const hasAny = (record: Readonly<Record<string, unknown>>) => Object.keys(record).length > 0;
+
+/**
+ * How a changed topology replaces the one before. `rolling` changes one cluster after the other,
+ * `recreate` all at once. `canary` first forms some of the new clusters from free nodes, beside the
+ * old ones, until the user promotes or reverts them.
+ */
+const TOPOLOGY_STRATEGIES = ['rolling', 'recreate', 'canary'] as const;
+
+export const topologySpecSchema = z
+  .strictObject({
+    /** The queue in which changes of this topology wait. */
+    queue: z._default(fullNameSchema, DEFAULT_QUEUE),
+    strategy: z.prefault(
+      z
+        .strictObject({
+          type: z._default(z.enum(TOPOLOGY_STRATEGIES), 'rolling'),
+          /** The share of the clusters that are canaries, in percent. Default: one cluster. */
+          share: z.optional(z.int().check(z.minimum(1), z.maximum(100))),
+        })
+        .check(
+          z.refine(({ share, type }) => share === undefined || type === 'canary', {
+            path: ['share'],
+            error: 'only the strategy canary has a share',
+          }),
+        ),
+      {},
+    ),
+    regions: z
+      .record(
+        nameSchema,
+        z.record(nameSchema, clusterSchema).check(z.refine(hasAny, 'a region needs a cluster')),
+      )
+      .check(z.refine(hasAny, 'a topology needs a region')),
+  })
+  .check((context) => {
+    for (const { path, message } of findRepeatedNodes(context.value))
+      context.issues.push({ code: 'custom', path, message, input: context.value });
+  });
+export type TopologySpec = z.output<typeof topologySpecSchema>;
+
+/** A cluster of a topology, with its place in it. */
+export interface PlacedCluster {
+  readonly region: string;
+  readonly cluster: string;
+  readonly spec: ClusterSpec;
+}
+
+export function clustersOf({ regions }: Pick<TopologySpec, 'regions'>): PlacedCluster[] {
+  return Object.entries(regions).flatMap(([region, clusters]) =>
+    Object.entries(clusters).map(([cluster, spec]) => ({ region, cluster, spec })),
+  );
+}
+
+function findRepeatedNodes(topology: Pick<TopologySpec, 'regions'>) {
+  const places = new Map<string, string>();
+  return clustersOf(topology).flatMap(({ cluster, region, spec }) =>
+    Object.keys(spec.nodes).flatMap((node) => {
+      const first = places.get(node);
+      if (first === undefined) places.set(node, `${region}/${cluster}`);
+      const path = ['regions', region, cluster, 'nodes', node];
+      return first === undefined ? [] : [{ path, message: `${node} is already in ${first}` }];
+    }),
+  );
+}

@@ -1,0 +1,21 @@
+/** Chooses the members of a cluster that vote in its orchestrator. */
+import type { FormationMember } from './formation.ts';
+
+export type PlannedMember = Omit<FormationMember, 'isVoter'>;
+
+/**
+ * `isPreferred`: for example nodes that vote already. While members are missing, the number of
+ * voters is odd: a second voter would only be one more that must not fail.
+ */
+export function withVoters(
+  members: readonly PlannedMember[],
+  wanted: number,
+  isPreferred: (node: string) => boolean,
+): readonly FormationMember[] {
+  const isShort = members.length < wanted;
+  const count = isShort ? members.length - Number(members.length % 2 === 0) : wanted;
+  const preferred = members.filter(({ node }) => isPreferred(node));
+  const others = members.filter(({ node }) => !isPreferred(node));
+  const voters = new Set([...preferred, ...others].slice(0, count));
+  return members.map((member) => ({ ...member, isVoter: voters.has(member) }));
+}

@@ -1,0 +1,127 @@
+/**
+ * The gossip of a node in a formed cluster (ADR 0026). Its orchestrator sends the members and the
+ * key. Before that, no port is open and no part of it is loaded.
+ */
+import { openText } from '../../../adapters/tls/child-sealer.ts';
+import { SerialQueue } from '../../../async/serial-queue.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { Verdict } from '../../../core/swim/contract.ts';
+import { MemberList } from '../../../core/swim/member-list.ts';
+import type { GossipDriver } from '../../../drivers/gossip-driver.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import type { Uplink } from '../../../ports/uplink.ts';
+import { systemRandom } from '../../../server/random.ts';
+import { parseListen, portUrl } from '../../../server/up/listen.ts';
+import type { Profile } from '../../../server/up/profile.ts';
+import type { GossipSettings } from '../core/gossip.ts';
+import { observeUplink } from './cluster-listener.ts';
+
+export interface MemberGossipComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The private key of this node. */
+  readonly keyPem: string;
+  /** On a replica of the orchestrator, which decides with it. */
+  readonly onVerdict?: (verdict: Verdict) => void;
+}
+
+export class MemberGossip {
+  readonly #components: MemberGossipComponents;
+  readonly #profile: Profile;
+  readonly #changes = new SerialQueue();
+  readonly #vouched = new Set<string>();
+  #driver: GossipDriver | null = null;
+  #isStopped = false;
+
+  constructor(components: MemberGossipComponents, profile: Profile) {
+    this.#components = components;
+    this.#profile = profile;
+  }
+
+  /** The same uplink. It tells the orchestrator where this member is, and hears of the others. */
+  observe(uplink: Uplink): Uplink {
+    const gossipAddress = this.#address;
+    // Outside a formed cluster there is no gossip.
+    if (this.#profile.formation === undefined || gossipAddress === null) return uplink;
+    const observed = observeUplink(uplink, {
+      received: ({ gossip }) => gossip && this.#settingsReceived(gossip),
+    });
+    return {
+      ...observed,
+      send: (message) =>
+        observed.send(message.type === 'hello' ? { ...message, gossipAddress } : message),
+    };
+  }
+
+  vouch(member: string, isAlive: boolean): void {
+    if (isAlive) this.#vouched.add(member);
+    else this.#vouched.delete(member);
+    this.#driver?.vouch(member, isAlive);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#changes.run(() => this.#end());
+  }
+
+  /** Null if the port is not known before it opens. */
+  get #address(): string | null {
+    const { port } = parseListen(this.#profile.listen);
+    return port === 0 ? null : `${new URL(portUrl(this.#profile, port)).hostname}:${port}`;
+  }
+
+  #settingsReceived(settings: GossipSettings): void {
+    this.#changes
+      .run(() => this.#follow(settings))
+      .catch((error: unknown) => {
+        if (!(error instanceof CodedError)) throw error;
+        // The orchestrator vouches for this member instead.
+        this.#components.logger.warn({ problem: error.message }, 'takes no part in gossip');
+      });
+  }
+
+  async #follow({ keyNumber, members, sealedKey = '' }: GossipSettings): Promise<void> {
+    const list = new MemberList(members);
+    if (this.#isStopped) return;
+    if (!list.has(this.#profile.name)) {
+      await this.#end();
+      return;
+    }
+    const secret = Buffer.from(openText(this.#components.keyPem, sealedKey), 'base64');
+    const key = { number: keyNumber, secret };
+    if (this.#driver) {
+      this.#driver.updateMembers(list);
+      this.#driver.changeKey(key);
+      return;
+    }
+    const driver = await this.#createDriver(list, key);
+    await driver.start();
+    this.#driver = driver;
+    for (const member of this.#vouched) driver.vouch(member, true);
+  }
+
+  async #createDriver(
+    members: MemberList,
+    key: { readonly number: number; readonly secret: Uint8Array },
+  ): Promise<GossipDriver> {
+    const [{ GossipDriver }, { UdpLink }] = await Promise.all([
+      import('../../../drivers/gossip-driver.ts'),
+      import('../../../adapters/udp/udp-link.ts'),
+    ]);
+    const { clock, logger, onVerdict = () => undefined } = this.#components;
+    const { listen, name } = this.#profile;
+    const onProblem = (problem: string, address: string) =>
+      logger.debug({ subject: 'gossip', address, problem }, 'datagram refused');
+    const link = new UdpLink({ onProblem }, { name, ...parseListen(listen) });
+    return new GossipDriver(
+      { clock, random: systemRandom, link, onVerdict },
+      { name, members, key },
+    );
+  }
+
+  async #end(): Promise<void> {
+    await this.#driver?.stop();
+    this.#driver = null;
+  }
+}

@@ -1,0 +1,23 @@
+/** What the commands for runs share. */
+
+import { randomInt } from 'node:crypto';
+import { InvalidArgumentError } from 'commander';
+import { trimHyphens } from '../../../core/base/ids.ts';
+
+/** The same task can run many times, so its name is not enough. */
+export function newRunId(name: string): string {
+  const suffix = randomInt(36 ** 6)
+    .toString(36)
+    .padStart(6, '0');
+  return `${trimHyphens(name.slice(0, 56))}-${suffix}`;
+}
+
+/** Reads `-e A=1 -e B=2`. */
+export function setOption(
+  text: string,
+  before: Readonly<Record<string, string>> | undefined,
+): Readonly<Record<string, string>> {
+  const [name = '', ...value] = text.split('=');
+  if (value.length === 0) throw new InvalidArgumentError('Expected NAME=VALUE.');
+  return { ...before, [name]: value.join('=') };
+}

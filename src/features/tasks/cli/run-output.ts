@@ -1,0 +1,119 @@
+/** Shows the output of a run while it goes on, and ends the program as the run has ended. */
+import { once } from 'node:events';
+import type { ApiClient } from '../../../cli/api/api-client.ts';
+import { followLogs } from '../../../cli/api/follow-logs.ts';
+import { Exit } from '../../../cli/exit-codes.ts';
+import { printable, type Shell } from '../../../cli/shell.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { PartView, RunView } from '../core/run-view.ts';
+
+/** A run that ends sooner needs no stream for its output: the result contains all of it. */
+const SHORT_MS = 500;
+const WAIT_MS = 20_000;
+
+/** Resolves when the run has ended. */
+export async function showRun(client: ApiClient, shell: Shell, id: string): Promise<RunView> {
+  let run = await client.runs.get(id, SHORT_MS);
+  let shown = 0;
+  let waitsFor = '';
+  for (;;) {
+    const [part] = run.parts;
+    if (part?.state === 'QUEUED' && part.reason !== waitsFor) {
+      waitsFor = part.reason;
+      if (waitsFor !== '') shell.stderr.write(`waiting: ${printable(waitsFor)}\n`);
+    }
+    const hasEnded = run.endedAtMs !== null;
+    if (run.parts.length > 1 || !part || part.isCluster) {
+      if (hasEnded) showParts(shell, run);
+    } else if (part.attempt > shown && part.state !== 'QUEUED') {
+      if (hasEnded && part.output.length < limits.taskOutputLength) shell.stdout.write(part.output);
+      // A node that has not started the attempt yet has no output, and ends the stream at once.
+      else if (await showAttempt(client, shell, id, part)) shown = part.attempt;
+    }
+    if (hasEnded) return run;
+    run = await client.runs.get(id, part && part.attempt === shown ? WAIT_MS : SHORT_MS);
+  }
+}
+
+/**
+ * A node keeps the output of its last tasks only. The result contains the end of it. Returns
+ * whether there was any output.
+ */
+async function showAttempt(
+  client: ApiClient,
+  shell: Shell,
+  id: string,
+  shown: PartView,
+): Promise<boolean> {
+  try {
+    return await streamPart(client, shell, shown);
+  } catch (error) {
+    // A cluster may have another attempt already.
+    const isOver = error instanceof CodedError && ['not_found', 'unavailable'].includes(error.code);
+    if (!isOver) throw error;
+    const [part] = (await client.runs.get(id, WAIT_MS)).parts;
+    if (part?.id !== shown.id) return false;
+    shell.stdout.write(part.output);
+    return part.output !== '';
+  }
+}
+
+/** Ends with the attempt, and returns whether there was any output. */
+export async function streamPart(
+  client: ApiClient,
+  shell: Shell,
+  { id, node, state }: PartView,
+): Promise<boolean> {
+  const warn = (text: string) => void shell.stderr.write(`warning: ${text}\n`);
+  const output = followLogs(client, id, {
+    // While it runs, its cluster knows the node.
+    node: state === 'RUNNING' ? undefined : node,
+    lost: () => warn('the connection broke; retrying'),
+    missing: () => warn('some output is missing here: the node has deleted it'),
+  });
+  let hasOutput = false;
+  for await (const bytes of output) {
+    hasOutput = true;
+    if (!shell.stdout.write(bytes)) await once(shell.stdout, 'drain');
+  }
+  return hasOutput;
+}
+
+/** The last lines of each part, with the name of its node. */
+function showParts(shell: Shell, { parts }: RunView): void {
+  const width = Math.max(...parts.map(({ node }) => node.length));
+  for (const { node, output, reason, state } of parts) {
+    const text = output === '' && state !== 'SUCCEEDED' ? `${state}: ${reason}` : output;
+    for (const line of text.replace(/\n$/, '').split('\n'))
+      shell.stdout.write(printable(`${node.padEnd(width)} | ${line}\n`));
+  }
+}
+
+/** As timeout(1) and shells do. */
+const TIMED_OUT = 124;
+const NOT_STARTED = 127;
+const CANCELLED = 130;
+
+/** Throws unless the run has succeeded. */
+export function endAs(shell: Shell, { parts }: RunView): void {
+  const failed = parts.filter(({ state }) => state !== 'SUCCEEDED');
+  const [first] = failed;
+  if (!first) return;
+  if (parts.length > 1)
+    shell.stderr.write(`error: ${failed.length} of ${parts.length} parts have not succeeded\n`);
+  else if (!first.exitCode || first.state !== 'FAILED')
+    shell.stderr.write(`error: ${first.state}${textOf(first)}\n`);
+  throw new Exit(codeOf(first));
+}
+
+function textOf({ reason }: PartView): string {
+  return reason === '' ? '' : `: ${printable(reason)}`;
+}
+
+function codeOf({ exitCode, state }: PartView): number {
+  if (state === 'TIMED_OUT') return TIMED_OUT;
+  // Without its output files, it has failed although its program has not.
+  if (exitCode === 0) return 1;
+  return exitCode ?? (state === 'CANCELLED' ? CANCELLED : NOT_STARTED);
+}

@@ -1,0 +1,115 @@
+/** `tendril run -- COMMAND` */
+
+import { basename } from 'node:path';
+import { type Command, InvalidArgumentError } from 'commander';
+import { chooseNamespace, withClient } from '../../../cli/connect.ts';
+import { addExamples, durationOption, selectorOption, wholeNumber } from '../../../cli/options.ts';
+import { printable, type Shell } from '../../../cli/shell.ts';
+import { toName } from '../../../core/base/ids.ts';
+import { fullId } from '../../../core/base/namespaces.ts';
+import { COVERAGES } from '../../../core/model/spec/service.ts';
+import { filesToSend, type SentFile, withRunFiles } from '../../artifacts/cli/run-files.ts';
+import { UploadGuard } from '../../artifacts/cli/upload-guard.ts';
+import { newRunId, setOption } from './run-options.ts';
+import { endAs, showRun } from './run-output.ts';
+import { programOf, type RunProgram } from './run-program.ts';
+
+interface RunFlags {
+  readonly on?: string;
+  readonly parallel?: number | (typeof COVERAGES)[number];
+  readonly rolling?: number;
+  readonly env?: Readonly<Record<string, string>>;
+  readonly timeout?: number;
+  readonly detach?: boolean;
+  readonly with?: readonly string[];
+}
+
+export function register(program: Command, shell: Shell): void {
+  const command = program
+    .command('run')
+    .description(
+      'Runs a command on a node, shows its output, and ends with its exit code. Ctrl-C ends the command, too. A local .wasm or .mjs file runs as a module, for which the node needs nothing installed.',
+    )
+    .argument('<command...>', 'program and arguments, after --')
+    .option('--on <labels>', 'only on nodes with these labels, for example arch=arm64', labels)
+    .option(
+      '--parallel <n>',
+      'run it so many times, per-node (on each of these nodes) or per-cluster',
+      parallel,
+    )
+    .option('--rolling <n>', 'so many at the same time, and no other after a failure', wholeNumber)
+    .option('-e, --env <name=value>', 'environment variable; can be repeated', setOption)
+    .option('--timeout <duration>', 'end the command after this time', durationOption)
+    .option(
+      '--with <path>',
+      'send this file or folder along; can be repeated. Relative paths in the command are sent anyway',
+      (path: string, before: readonly string[] = []) => [...before, path],
+    )
+    .option('-d, --detach', 'print the id of the run, and do not wait');
+  addExamples(
+    command,
+    'tendril run -- uname -a',
+    'tendril run --on site=north --parallel per-node -- uptime',
+    'tendril run --with data.csv -- python3 train.py',
+    'tendril run -- resize.wasm photo.jpg',
+  ).action(async (words: string[], flags: RunFlags, called: Command) => {
+    const name = toName(basename(words[0] ?? '')) || 'run';
+    const id = fullId(newRunId(name), await chooseNamespace(shell, called));
+    const { detach, on: select, with: named = [], ...rules } = flags;
+    const guard = await UploadGuard.open(shell, called.optsWithGlobals());
+    const chosen = await programOf(shell, guard, words);
+    const spec = { ...chosen, select, ...rules };
+    try {
+      await withClient(shell, called, async (client) => {
+        const files = filesOf(shell, chosen, words, named);
+        await withRunFiles(client, shell, guard, files, (artifacts) =>
+          client.runs.submit([{ id, name, spec: { ...spec, artifacts } }]),
+        );
+        if (detach) shell.stdout.write(`${id}\n`);
+        else endAs(shell, await showRun(client, shell, id));
+      });
+    } catch (error) {
+      if (shell.interrupted.aborted && !detach) await cancel(shell, called, id);
+      throw error;
+    }
+  });
+}
+
+/** A script is part of its spec. A module is sent from anywhere, and gets its base name. */
+function filesOf(
+  shell: Shell,
+  program: RunProgram,
+  words: readonly string[],
+  named: readonly string[],
+): SentFile[] {
+  const [first = '', ...args] = words;
+  const paths = filesToSend(shell, program.runtime === 'process' ? words : ['', ...args], named);
+  const files = paths.map((path) => ({ source: path, path }));
+  if (program.runtime !== 'wasm') return files;
+  const { module } = program;
+  return [{ source: first, path: module }, ...files.filter(({ path }) => path !== module)];
+}
+
+/** `node=shop/n1`, as in `get nodes`, is the node n1 of the cluster shop. */
+function labels(written: string): string {
+  const text = written.replace(/\bnode=([^,/=]+)\/([^,/]+)/g, 'cluster=$1,node=$2');
+  selectorOption(text);
+  return text;
+}
+
+function parallel(text: string): RunFlags['parallel'] {
+  const coverage = COVERAGES.find((one) => one === text);
+  if (coverage) return coverage;
+  if (!/^\d+$/.test(text))
+    throw new InvalidArgumentError('Expected a whole number, per-node or per-cluster.');
+  return Number(text);
+}
+
+/** The connection of the command itself has ended with Ctrl-C. */
+async function cancel(shell: Shell, called: Command, id: string): Promise<void> {
+  const interrupted = new AbortController().signal;
+  await withClient({ ...shell, interrupted }, called, (client) => client.runs.cancel(id)).catch(
+    (error: Error) =>
+      void shell.stderr.write(`warning: ${id} may run on: ${printable(error.message)}\n`),
+  );
+}

@@ -1,0 +1,22 @@
+/** Applies and deletes queues. Without a `kind: Queue`, tasks run first in, first out. */
+import { limits } from '../../../../../core/base/limits/limits.ts';
+import type { ResourceRules } from '../../../../../core/kinds/kind.ts';
+import { KindRecords } from '../../../../../core/kinds/records.ts';
+import type { QueueSpec } from './schema.ts';
+
+const records = new KindRecords('Queue', limits.queues);
+
+export const queueRules: ResourceRules<QueueSpec> = {
+  apply(state, declaration, atMs, changes) {
+    const answer = records.check(state, declaration);
+    if (answer) return answer;
+    state.tasks.setOrder(declaration.name, declaration.spec.order);
+    return records.store(state, declaration, atMs, changes);
+  },
+
+  delete(state, name, _atMs, changes) {
+    const answer = records.remove(state, name, changes);
+    if (answer.ok) state.tasks.setOrder(name, 'fifo');
+    return answer;
+  },
+};

@@ -1,0 +1,63 @@
+/** What applying and deleting a Task do to the state. Neither changes its runs. */
+import { limits } from '../../../../../core/base/limits/limits.ts';
+import { namespaceOf } from '../../../../../core/base/namespaces.ts';
+import { refused } from '../../../../../core/base/result.ts';
+import type { ResourceRules } from '../../../../../core/kinds/kind.ts';
+import { KindRecords } from '../../../../../core/kinds/records.ts';
+import { findUnshared } from '../../../../../core/orchestrator/access/namespace-borders.ts';
+import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
+import {
+  explainMissing,
+  missingContents,
+} from '../../../../../services/reconcile/core/contents.ts';
+import type { DeclaredTask } from '../../task.ts';
+
+const KIND = 'Task';
+const records = new KindRecords(KIND, limits.tasks);
+
+export const taskRules: ResourceRules<DeclaredTask> = {
+  apply(state, declaration, atMs, changes) {
+    const { name, spec } = declaration;
+    const answer = records.check(state, declaration);
+    if (answer) return answer;
+    const namespace = namespaceOf(name);
+    const missing = [
+      ...missingContents(state, spec, namespace),
+      ...findUnshared(state, KIND, spec, namespace),
+    ];
+    if (missing.length > 0) {
+      const what = explainMissing(`task ${name}`, missing);
+      return refused({ code: 'conflict', what, details: [] });
+    }
+    const circle = circleOf(state, name, spec);
+    if (circle !== null) {
+      const what = `these tasks would start each other for ever: ${circle.join(' after ')}`;
+      return refused({ code: 'conflict', what, details: [] });
+    }
+    state.tasks.triggers.declared(name, atMs);
+    return records.store(state, declaration, atMs, changes);
+  },
+
+  delete(state, name, _atMs, changes) {
+    const answer = records.remove(state, name, changes);
+    if (answer.ok) state.tasks.triggers.deleted(name);
+    return answer;
+  },
+};
+
+/** The tasks that lead from `name` back to it. Null: there is no such way. */
+function circleOf(state: OrchestratorState, name: string, spec: DeclaredTask): string[] | null {
+  const seen = new Set<string>();
+  const follow = (path: readonly string[], after: readonly string[]): string[] | null => {
+    for (const next of after) {
+      if (next === name) return [...path, next];
+      if (seen.has(next)) continue;
+      seen.add(next);
+      const declared = state.resource(KIND, next)?.spec as DeclaredTask | undefined;
+      const circle = follow([...path, next], declared?.after ?? []);
+      if (circle) return circle;
+    }
+    return null;
+  };
+  return follow([name], spec.after);
+}

@@ -1,0 +1,392 @@
+/**
+ * The tasks of a node: starts what the parent has leased to it as soon as there is room, ends what
+ * takes too long, and reports each result until the parent has recorded it. Nothing is saved for a
+ * task. After a restart, the runtimes still know what was started.
+ */
+import { scopeOfAttempt } from '../../../core/access/scopes.ts';
+import { hasOtherTenant, OTHER_TENANT, type Tenant } from '../../../core/access/tenants.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import {
+  add,
+  fits,
+  largestOf,
+  requirementOf,
+  subtract,
+  ZERO,
+} from '../../../core/capacity/vectors.ts';
+import type { DiskVerdict } from '../../../core/model/messages/disk-use.ts';
+import { type Assignment, reportedReason } from '../../../core/model/messages/messages.ts';
+import type { ResourceVector } from '../../../core/model/messages/summary.ts';
+import type { FileBlob } from '../../../core/model/spec/artifact.ts';
+import type { PlainSpec, RuntimeName } from '../../../core/model/spec/service.ts';
+import type { TaskOrders, TaskReport } from './task-messages.ts';
+
+/** What a runtime keeps with the processes of a task, for the time after a restart. */
+export interface TaskNote {
+  readonly need: ResourceVector;
+  readonly graceMs: number;
+  readonly startedMs: number;
+  readonly timeoutMs?: number | undefined;
+  /** The paths of its output files. */
+  readonly outputs?: readonly string[] | undefined;
+}
+
+export interface FoundTask extends TaskExit {
+  readonly id: string;
+  readonly runtime: RuntimeName;
+  readonly isRunning: boolean;
+  readonly note: TaskNote;
+}
+
+/** `exitCode` null: it is not known, because the node was off. */
+export interface TaskExit {
+  readonly exitCode: number | null;
+  readonly reason: string;
+  /** The end of what the program has printed. */
+  readonly output: string;
+  /** Its output files. Missing although it should have some: `reason` says why. */
+  readonly outputs?: FileBlob[] | undefined;
+}
+
+export type NodeTaskInput =
+  /** The first input. */
+  | { readonly type: 'restored'; readonly found: readonly FoundTask[] }
+  | { readonly type: 'ordersReceived'; readonly orders: TaskOrders }
+  | { readonly type: 'started'; readonly id: string }
+  | {
+      readonly type: 'startFailed';
+      readonly id: string;
+      readonly reason: string;
+      readonly isNodeUnable: boolean;
+    }
+  /** The program has ended in time. `ended` follows when its output files are stored. */
+  | { readonly type: 'exited'; readonly id: string }
+  /** By itself, or after `stopTask`. */
+  | { readonly type: 'ended'; readonly id: string; readonly exit: TaskExit }
+  /** The files of ended tasks whose results are recorded make room. */
+  | { readonly type: 'diskFull' }
+  | { readonly type: 'diskChecked'; readonly verdict: DiskVerdict }
+  | { readonly type: 'timePassed' };
+
+export type NodeTaskEffect =
+  | { readonly type: 'startTask'; readonly assignment: Assignment; readonly note: TaskNote }
+  | {
+      readonly type: 'stopTask';
+      readonly id: string;
+      readonly runtime: RuntimeName;
+      readonly graceMs: number;
+    }
+  /** Removes its files and its output. */
+  | { readonly type: 'removeTask'; readonly id: string; readonly runtime: RuntimeName };
+
+/** What does not start within this time may start sooner elsewhere. */
+const RETURN_AFTER_MS = 2_000;
+/** Room that was not used for this long is free for services again. */
+const ROOM_KEPT_MS = 1_000;
+
+const NO_TENANTS: readonly Tenant[] = [];
+
+interface WaitingTask {
+  readonly assignment: Assignment;
+  readonly need: ResourceVector;
+  readonly timeoutMs: number | undefined;
+  readonly outputs: readonly string[] | undefined;
+  readonly sinceMs: number;
+}
+
+interface ActiveTask {
+  readonly runtime: RuntimeName;
+  readonly note: TaskNote;
+  isStarting: boolean;
+  hasExited?: true;
+  stopping: 'cancelled' | 'timedOut' | 'diskLow' | null;
+  /** Why it is stopped for its disk use, or a warning about that use. */
+  diskNotice?: string | undefined;
+}
+
+export interface NodeTasksInit {
+  /** What services leave free. */
+  readonly free: () => ResourceVector;
+  /** The instances of the node. Null: it isolates processes. */
+  readonly instanceTenants: () => readonly Tenant[] | null;
+  /** How many outputs of ended tasks the node keeps. */
+  readonly outputsKept: number;
+}
+
+export class NodeTasks {
+  readonly #init: NodeTasksInit;
+  readonly #waiting = new Map<string, WaitingTask>();
+  readonly #active = new Map<string, ActiveTask>();
+  readonly #reports = new Map<string, TaskReport>();
+  /** Ended tasks whose output is still there, oldest first. */
+  readonly #outputs = new Map<string, RuntimeName>();
+  /** Tasks that were stopped for their disk use. Their files go once the result is recorded. */
+  readonly #oversized = new Set<string>();
+  #effects: NodeTaskEffect[] = [];
+  #used = ZERO;
+  /** The largest use in the last period, and in the present one. */
+  #peak = ZERO;
+  #nextPeak = ZERO;
+  #periodSinceMs = 0;
+
+  constructor(init: NodeTasksInit) {
+    this.#init = init;
+  }
+
+  /** Attempts that the parent has leased to this node, and whose results it has not recorded. */
+  get reports(): ReadonlyMap<string, TaskReport> {
+    return this.#reports;
+  }
+
+  /** What tasks have reserved. It changes rarely, also if many short tasks run. */
+  get room(): ResourceVector {
+    return largestOf(this.#peak, this.#nextPeak);
+  }
+
+  /** The active tasks, if the node cannot isolate processes (HA4). */
+  get tenants(): readonly Tenant[] {
+    if (this.#init.instanceTenants() === null) return NO_TENANTS;
+    return [...this.#active].map(([id, { runtime }]) => ({ scope: scopeOfAttempt(id), runtime }));
+  }
+
+  get active(): ReadonlyMap<string, Pick<ActiveTask, 'note' | 'runtime'>> {
+    return this.#active;
+  }
+
+  /** The paths of the output files of an active task. */
+  outputsOf(id: string): readonly string[] | undefined {
+    return this.#active.get(id)?.note.outputs;
+  }
+
+  get isAnyWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /** `id`: an attempt, or an attempt of a parent further up, which begins the ids of its own. */
+  outputOf(id: string): { readonly id: string; readonly runtime: RuntimeName } | undefined {
+    const runtime = this.#active.get(id)?.runtime ?? this.#outputs.get(id);
+    if (runtime !== undefined) return { id, runtime };
+    const last = [...this.#outputs].findLast(([ended]) => ended.startsWith(`${id}.`));
+    return last && { id: last[0], runtime: last[1] };
+  }
+
+  /** `nowMs`: from a clock that never goes back. */
+  step(nowMs: number, input: NodeTaskInput): readonly NodeTaskEffect[] {
+    this.#effects = [];
+    this.#handle(nowMs, input);
+    this.#endLateTasks(nowMs);
+    for (const id of this.#oversized) {
+      const runtime = this.#outputs.get(id);
+      if (runtime && !this.#reports.has(id)) this.#removeOutput(id, runtime);
+    }
+    this.#startWaiting(nowMs);
+    this.#noteUse(nowMs);
+    return this.#effects;
+  }
+
+  /** When time alone will next change something. */
+  nextWakeMs(): number {
+    let wakeMs = fits(this.room, this.#used)
+      ? Number.POSITIVE_INFINITY
+      : this.#periodSinceMs + ROOM_KEPT_MS;
+    for (const { sinceMs } of this.#waiting.values())
+      wakeMs = Math.min(wakeMs, sinceMs + RETURN_AFTER_MS);
+    for (const { hasExited, note, stopping } of this.#active.values())
+      if (stopping === null && !hasExited && note.timeoutMs !== undefined)
+        wakeMs = Math.min(wakeMs, note.startedMs + note.timeoutMs);
+    return wakeMs;
+  }
+
+  #handle(nowMs: number, input: NodeTaskInput): void {
+    switch (input.type) {
+      case 'restored':
+        for (const found of input.found) this.#restore(found);
+        return;
+      case 'ordersReceived':
+        this.#obey(nowMs, input.orders);
+        return;
+      case 'started': {
+        const task = this.#active.get(input.id);
+        if (task) task.isStarting = false;
+        if (task?.stopping) this.#emitStop(input.id, task);
+        return;
+      }
+      case 'startFailed':
+        this.#release(input.id);
+        this.#report(input.id, {
+          outcome: input.isNodeUnable ? 'refused' : 'failed',
+          reason: input.reason,
+        });
+        return;
+      case 'exited': {
+        const task = this.#active.get(input.id);
+        if (task) task.hasExited = true;
+        return;
+      }
+      case 'ended':
+        this.#ended(nowMs, input.id, input.exit);
+        return;
+      case 'diskFull':
+        for (const [ended, runtime] of this.#outputs)
+          if (!this.#reports.has(ended)) this.#removeOutput(ended, runtime);
+        return;
+      case 'diskChecked':
+        this.#followDiskVerdict(input.verdict);
+        return;
+      case 'timePassed':
+        return;
+    }
+  }
+
+  #restore(found: FoundTask): void {
+    const { id, isRunning, note, runtime } = found;
+    this.#active.set(id, { runtime, note, isStarting: false, stopping: null });
+    this.#used = add(this.#used, note.need);
+    this.#reports.set(id, { id });
+    if (!isRunning) this.#ended(note.startedMs, id, found);
+  }
+
+  #obey(nowMs: number, { recorded, start, stop, works }: TaskOrders): void {
+    for (const { env, id, name, work: number } of start) {
+      const work = works.find((one) => one.number === number);
+      if (!work || this.#reports.has(id)) continue;
+      const { program, rules } = work;
+      this.#reports.set(id, { id });
+      this.#waiting.set(id, {
+        assignment: { id, service: name, spec: withEnv(program, env) },
+        need: requirementOf(program),
+        timeoutMs: rules.timeout,
+        outputs: rules.outputs.length > 0 ? rules.outputs.map(({ path }) => path) : undefined,
+        sinceMs: nowMs,
+      });
+    }
+    for (const id of stop) this.#stop(id, 'cancelled');
+    for (const id of recorded) if (this.#reports.get(id)?.outcome) this.#reports.delete(id);
+  }
+
+  #followDiskVerdict({ stops, warnings }: DiskVerdict): void {
+    for (const [id, task] of this.#active) {
+      if (task.stopping !== null || task.hasExited) continue;
+      task.diskNotice = stops.get(id) ?? warnings.get(id);
+      if (stops.has(id)) this.#stop(id, 'diskLow');
+    }
+  }
+
+  #stop(id: string, why: NonNullable<ActiveTask['stopping']>): void {
+    if (why === 'cancelled') this.#reports.delete(id);
+    this.#waiting.delete(id);
+    const task = this.#active.get(id);
+    if (!task || task.stopping === 'cancelled') return;
+    const isStopping = task.stopping !== null;
+    task.stopping = why;
+    if (!isStopping && !task.isStarting) this.#emitStop(id, task);
+  }
+
+  #emitStop(id: string, { note, runtime, stopping }: ActiveTask): void {
+    const graceMs = Math.min(
+      note.graceMs,
+      stopping === 'diskLow' ? limits.diskStopGraceMs : Infinity,
+    );
+    this.#effects.push({ type: 'stopTask', id, runtime, graceMs });
+  }
+
+  #endLateTasks(nowMs: number): void {
+    for (const [id, { hasExited, note, stopping }] of this.#active)
+      if (stopping === null && !hasExited && nowMs - note.startedMs >= (note.timeoutMs ?? Infinity))
+        this.#stop(id, 'timedOut');
+    for (const [id, { sinceMs }] of this.#waiting) {
+      if (nowMs - sinceMs < RETURN_AFTER_MS) break;
+      this.#waiting.delete(id);
+      this.#report(id, { outcome: 'returned' });
+    }
+  }
+
+  #startWaiting(nowMs: number): void {
+    if (this.#waiting.size === 0) return;
+    let free = subtract(this.#init.free(), this.#used);
+    for (const [id, { assignment, need, outputs, timeoutMs }] of this.#waiting) {
+      if (!fits(need, free) || !this.#admit(assignment)) continue;
+      free = subtract(free, need);
+      this.#waiting.delete(id);
+      this.#used = add(this.#used, need);
+      const { runtime, stopGrace: graceMs } = assignment.spec;
+      const note = { need, graceMs, startedMs: nowMs, timeoutMs, outputs };
+      this.#active.set(id, { runtime, note, isStarting: true, stopping: null });
+      this.#effects.push({ type: 'startTask', assignment, note });
+    }
+  }
+
+  /** HA4. A task waits for the tasks of another namespace, but instances do not end. */
+  #admit({ id, spec: { runtime } }: Assignment): boolean {
+    const instances = this.#init.instanceTenants();
+    if (instances === null) return true;
+    const tenant = { scope: scopeOfAttempt(id), runtime };
+    if (!hasOtherTenant(tenant, instances)) return !hasOtherTenant(tenant, this.tenants);
+    this.#waiting.delete(id);
+    this.#report(id, { outcome: 'refused', reason: OTHER_TENANT });
+    return false;
+  }
+
+  #ended(nowMs: number, id: string, exit: TaskExit): void {
+    const { exitCode, output, outputs } = exit;
+    const task = this.#release(id);
+    if (!task) return;
+    this.#keepOutput(id, task.runtime);
+    if (task.stopping === 'cancelled') return;
+    const isComplete = exitCode === 0 && (outputs || !task.note.outputs);
+    const outcome = exitCode === null ? 'interrupted' : isComplete ? 'succeeded' : 'failed';
+    const isForDisk = task.stopping === 'diskLow';
+    if (isForDisk) this.#oversized.add(id);
+    const reason = [isForDisk ? '' : exit.reason, task.diskNotice].filter(Boolean).join('; ');
+    const isLate = task.stopping === 'timedOut';
+    this.#report(id, {
+      outcome: isLate ? 'timedOut' : isForDisk ? 'failed' : outcome,
+      exitCode: exitCode ?? undefined,
+      reason: isLate ? `it ran for more than ${(task.note.timeoutMs ?? 0) / 1_000} s` : reason,
+      output,
+      outputs,
+      ranMs: Math.max(0, nowMs - task.note.startedMs),
+    });
+  }
+
+  #release(id: string): ActiveTask | undefined {
+    const task = this.#active.get(id);
+    if (!task) return undefined;
+    this.#active.delete(id);
+    this.#used = subtract(this.#used, task.note.need);
+    return task;
+  }
+
+  /** The parent may have stopped the task meanwhile. Then it does not wait for a result. */
+  #report(id: string, report: Omit<TaskReport, 'id'>): void {
+    if (!this.#reports.has(id)) return;
+    const { reason } = report;
+    this.#reports.set(id, { ...report, id, reason: reason && reportedReason(reason) });
+  }
+
+  #keepOutput(id: string, runtime: RuntimeName): void {
+    this.#outputs.set(id, runtime);
+    for (const [oldest, itsRuntime] of this.#outputs) {
+      if (this.#outputs.size <= this.#init.outputsKept) return;
+      this.#removeOutput(oldest, itsRuntime);
+    }
+  }
+
+  #removeOutput(id: string, runtime: RuntimeName): void {
+    this.#outputs.delete(id);
+    this.#oversized.delete(id);
+    this.#effects.push({ type: 'removeTask', id, runtime });
+  }
+
+  #noteUse(nowMs: number): void {
+    this.#nextPeak = largestOf(this.#nextPeak, this.#used);
+    if (nowMs - this.#periodSinceMs < ROOM_KEPT_MS && nowMs >= this.#periodSinceMs) return;
+    this.#periodSinceMs = nowMs;
+    this.#peak = this.#nextPeak;
+    this.#nextPeak = this.#used;
+  }
+}
+
+function withEnv(spec: PlainSpec, env: Readonly<Record<string, string>> | undefined) {
+  return env === undefined ? spec : { ...spec, env: { ...spec.env, ...env } };
+}

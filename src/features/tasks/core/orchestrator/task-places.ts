@@ -1,0 +1,180 @@
+/** Where tasks run that are bound to a place, and which parts cannot run here at all. */
+
+import { limits } from '../../../../core/base/limits/limits.ts';
+import { includeUnavailable } from '../../../../core/capacity/summaries.ts';
+import { reportedReason } from '../../../../core/model/messages/messages.ts';
+import {
+  type Heard,
+  isSilent,
+  lostAfterMs,
+} from '../../../../core/orchestrator/children/failure-detection.ts';
+import { summaryOf } from '../../../../core/orchestrator/children/node-labels.ts';
+import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
+import type { ViewContext } from '../../../../core/orchestrator/views/views.ts';
+import { quotaLookup, quotaOf } from '../../../../core/quotas/namespace-use.ts';
+import { meetsDemand, type TaskChild } from '../plan-leases.ts';
+import { attemptId, OWN_NODES, type RunPlaces, type TaskRun } from '../records.ts';
+import type { PartView, RunView } from '../run-view.ts';
+import { runView } from '../run-views.ts';
+import type { TaskStep } from '../steps.ts';
+import { explainQuotaWait, quotaNamespaceOf } from '../task-quotas.ts';
+import { demandOf, type TaskDemand, type WaitingPart } from '../waiting-parts.ts';
+
+/** What a cluster cannot begin within this time may begin sooner elsewhere. */
+const RETURN_AFTER_MS = 10_000;
+
+/** How long a part waits for the offline or cordoned nodes of its site before it fails. */
+const WAIT_FOR_NODES_MS = 60_000;
+
+export interface KnownChild extends TaskChild {
+  readonly isConnected: boolean;
+}
+
+/** Those that may have work, and were connected a short while ago. */
+export function taskChildren(
+  { nowMs, observations, state }: Pick<ViewContext, 'nowMs' | 'observations' | 'state'>,
+  aheadOf: (child: string) => number,
+): KnownChild[] {
+  const children: KnownChild[] = [];
+  for (const [name, link] of observations.children) {
+    const { session, software } = link;
+    const member = state.children.get(name);
+    if (!member || member.record.isFree || isGone(link, nowMs)) continue;
+    const summary = summaryOf(member, link);
+    if (summary === null) continue;
+    const { kind } = member.record;
+    children.push({
+      ...{ name, kind, summary, software, ahead: aheadOf(name) },
+      cluster: kind === 'cluster' ? name : state.name,
+      isCordoned: member.cordoned || member.draining,
+      isConnected: session !== null && !isSilent(link, nowMs),
+    });
+  }
+  return children;
+}
+
+/** The run as its users see it. Says if no child can run it now. */
+export function waitingRunView(context: ViewContext, run: TaskRun): RunView {
+  const view = runView(run);
+  const reason = view.state === 'QUEUED' ? reasonToWait(context, run) : null;
+  if (reason === null) return view;
+  const explain = (part: PartView): PartView =>
+    part.state === 'QUEUED' && part.reason === '' ? { ...part, reason } : part;
+  return { ...view, parts: view.parts.map(explain) };
+}
+
+function reasonToWait(context: ViewContext, run: TaskRun): string | null {
+  const waiting = run.parts.find(({ child, end }) => child === undefined && end === undefined);
+  if (!waiting) return null;
+  const { rules } = context.state.tasks.workOf(run);
+  const demand = demandOf(context.state.tasks.workOf(run), waiting);
+  const one = { run, part: waiting, index: run.parts.indexOf(waiting) };
+  if (taskChildren(context, () => 0).some((child) => mayAccept(child, demand)))
+    return explainQuotaWait(quotaLookup(context.state), one, demand.need);
+  const needs = [...(rules.select ? [rules.select] : []), ...devicesOf(demand)];
+  return `no node is connected that has ${[...needs, `the runtime ${demand.runtime}`].join(' and ')}`;
+}
+
+function devicesOf({ need }: TaskDemand): string[] {
+  return Object.entries(need.devices ?? {}).map(([kind, count]) => `${count} device ${kind}`);
+}
+
+/** The nodes and clusters for which a run gets a part. `children`: also those that are silent. */
+export function placesOfRun(
+  { state }: OrchestratorContext,
+  run: TaskRun,
+  children: readonly TaskChild[],
+): RunPlaces {
+  const work = state.tasks.workOf(run);
+  const demand = demandOf(work, {});
+  const able = children.filter((child) =>
+    meetsDemand({ ...child, summary: includeUnavailable(child.summary) }, demand),
+  );
+  const namesOf = (kind: TaskChild['kind']) =>
+    able.flatMap((child) => (child.kind === kind ? child.name : [])).sort();
+  const [nodes, clusters] = [namesOf('node'), namesOf('cluster')];
+  if (work.rules.parallel === 'per-cluster')
+    return { places: [...(nodes.length > 0 ? [OWN_NODES] : []), ...clusters] };
+  const places = [...nodes, ...clusters].slice(0, limits.taskParts);
+  if (!quotaOf(state, quotaNamespaceOf(run) ?? '')) return { places, clusters };
+  const sizes = able
+    .filter(({ kind }) => kind === 'cluster')
+    .map(({ name, summary }) => [
+      name,
+      Math.max(1, Math.min(summary.nodes, work.rules.rolling ?? Infinity)),
+    ]);
+  return { places, clusters, nodes: Object.fromEntries(sizes) };
+}
+
+/** Parts that no child can run, and parts of the parent that it should give to another child. */
+export function partsToGiveUp(
+  context: OrchestratorContext,
+  children: readonly TaskChild[],
+): TaskStep[] {
+  const steps: TaskStep[] = [];
+  const names = new Set(children.map(({ name }) => name));
+  for (const heap of context.state.tasks.waiting.heaps()) {
+    let checked = 0;
+    for (const one of heap.inOrder()) {
+      const cause = causeToGiveUp(context, one, children, names);
+      if (cause !== null) steps.push({ do: 'giveUp', attempt: attemptId(one), ...cause });
+      // The others have the same demand. Only those of the parent may differ, by their age.
+      else if (context.state.upstream === null) break;
+      checked += 1;
+      if (checked >= limits.taskLeases) break;
+    }
+  }
+  return steps.slice(0, limits.taskLeases);
+}
+
+function causeToGiveUp(
+  { isParentConnected, areChildrenKnown, nowMs, state }: OrchestratorContext,
+  { demand, part, run }: WaitingPart,
+  children: readonly TaskChild[],
+  names: ReadonlySet<string>,
+): Pick<Extract<TaskStep, { do: 'giveUp' }>, 'outcome' | 'reason'> | null {
+  const { place } = demand;
+  if (place && areChildrenKnown && !names.has(place)) {
+    const what = state.children.has(place) ? 'has been silent for too long' : 'was removed';
+    return { outcome: 'refused', reason: `${place} ${what}` };
+  }
+  if (!areChildrenKnown) return null;
+  const site = place ? children.find(({ name }) => name === place) : undefined;
+  const isOverdue = nowMs - run.createdAtMs > WAIT_FOR_NODES_MS;
+  if (isOverdue && site?.summary.unavailable && !meetsDemand(site, demand))
+    return { outcome: 'refused', reason: `the matching nodes of ${place} are offline or cordoned` };
+  if (part.refusals && !children.some((child) => mayAccept(child, demand)))
+    return { outcome: 'refused', reason: joinRefusals(part.refusals) };
+  if (!run.isOfParent) return null;
+  if (!children.some((child) => meetsDemand(child, demand))) {
+    const needs = [...devicesOf(demand), 'the labels and the runtime'].join(', ');
+    return { outcome: 'refused', reason: reportedReason(`no node has ${needs} that it needs`) };
+  }
+  // Only this cluster can run what is bound to a place in it, or what it has begun.
+  const mayReturn = part.attempt === 0 && place === undefined && isParentConnected;
+  return mayReturn && nowMs - run.createdAtMs > RETURN_AFTER_MS
+    ? { outcome: 'returned', reason: 'no room' }
+    : null;
+}
+
+function mayAccept(child: TaskChild, demand: TaskDemand): boolean {
+  const { place, refusedBy = [] } = demand;
+  if (refusedBy.includes(child.name)) return false;
+  if (place) return child.name === place;
+  return (place !== OWN_NODES || child.kind === 'node') && meetsDemand(child, demand);
+}
+
+/** Children with the same reason share it. */
+export function joinRefusals(refusals: Readonly<Record<string, string>>): string {
+  const children = new Map<string, string[]>();
+  for (const [child, why] of Object.entries(refusals))
+    children.set(why, [...(children.get(why) ?? []), child].sort());
+  return reportedReason(
+    [...children].map(([why, names]) => `${names.join(', ')}: ${why}`).join('; '),
+  );
+}
+
+/** Whether a part that is bound to the child should still wait for it. */
+export function isGone(child: Heard, nowMs: number): boolean {
+  return nowMs - child.lastHeardMs > lostAfterMs('cluster', child);
+}

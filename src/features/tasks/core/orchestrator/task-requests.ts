@@ -1,0 +1,176 @@
+/**
+ * Starts runs: for clients, at the times of schedules, and after other tasks. A run has the configs
+ * and secrets of the moment when it was started.
+ */
+
+import { must } from '../../../../core/base/assert.ts';
+import { limits } from '../../../../core/base/limits/limits.ts';
+import { namespaceOfId, namespaceOfKey } from '../../../../core/base/namespaces.ts';
+import { ok, type Result, refused } from '../../../../core/base/result.ts';
+import type { RequestRefusal, RunRequest } from '../../../../core/model/requests.ts';
+import { mayUse } from '../../../../core/model/spec/sharing.ts';
+import type { Changes } from '../../../../core/orchestrator/state/changes.ts';
+import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
+import {
+  type RequestHandler,
+  refuseRequest,
+} from '../../../../core/orchestrator/state/request-handler.ts';
+import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import { findQuotaRefusal } from '../../../../core/quotas/check-request.ts';
+import {
+  explainMissing,
+  missingContents,
+  withContents,
+} from '../../../../services/reconcile/core/contents.ts';
+import { type DeclaredTask, workOf } from '../task.ts';
+import type { TaskWork } from '../task-messages.ts';
+import type { NewRun } from '../task-queue.ts';
+
+type Refusable<T> = Result<T, RequestRefusal>;
+
+export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works }, changes, atMs) => {
+  const { tasks } = state;
+  const added = runs.filter(({ id }) => !tasks.runs.has(id));
+  const name = runs.length === 1 ? (runs[0]?.id ?? '') : `${runs.length} runs`;
+  if (added.length === 0) return ok({ effect: 'unchanged', name });
+  if (tasks.open + added.length > limits.taskRuns)
+    return refuseRequest(
+      'limit_reached',
+      `${limits.taskRuns} runs that have not ended; ${tasks.open} are there already`,
+    );
+  const prepared: NewRun[] = [];
+  let parts = tasks.waiting.size;
+  for (const request of added) {
+    const run = prepareRun(state, request, works);
+    if (!run.ok) return run;
+    prepared.push(run.value);
+    const { parallel } = run.value.work.rules;
+    parts += typeof parallel === 'number' ? parallel : 1;
+  }
+  if (parts > limits.taskRuns)
+    return refuseRequest('limit_reached', `${limits.taskRuns} parts of runs that wait`);
+  for (const run of prepared) tasks.add(run, atMs, changes.tasks);
+  noteTasks(prepared, changes);
+  return ok({ effect: 'created', name });
+};
+
+/** Its processes are stopped, and what they have done so far stays. */
+export const cancelRun: RequestHandler<'cancelRun'> = (state, { id }, changes, atMs) => {
+  const run = state.tasks.runs.get(id);
+  if (!run) return refuseRequest('not_found', `run ${id}`);
+  if (run.endedAtMs !== undefined) return ok({ effect: 'unchanged', name: id });
+  state.tasks.cancel(run, atMs, changes.tasks);
+  return ok({ effect: 'changed', name: id });
+};
+
+/** The tasks that have waited for the success of these. */
+export function startFollowers(state: OrchestratorState, changes: Changes, atMs: number): void {
+  for (const succeeded of changes.tasks.succeeded)
+    for (const record of state.resourcesOf('Task')) {
+      const { after } = record.spec as DeclaredTask;
+      if (state.tasks.triggers.succeeded(record.name, after, succeeded))
+        startDeclared(state, record.name, changes, atMs);
+    }
+}
+
+/** The schedule of a task says that it begins now. */
+export function startScheduled(
+  state: OrchestratorState,
+  name: string,
+  changes: Changes,
+  atMs: number,
+): void {
+  const declared = state.resource('Task', name)?.spec as DeclaredTask | undefined;
+  if (!declared?.schedule) return;
+  state.tasks.triggers.scheduleHandled(name, atMs);
+  const { overlap } = declared.schedule;
+  const open = overlap === 'queue' ? [] : state.tasks.openRunsOf(name);
+  if (open.length > 0 && overlap === 'skip') {
+    changes.event(`task/${name}`, 'not started: its last run has not ended', 'warning');
+    return;
+  }
+  for (const run of open) state.tasks.cancel(run, atMs, changes.tasks);
+  startDeclared(state, name, changes, atMs);
+}
+
+function startDeclared(
+  state: OrchestratorState,
+  task: string,
+  changes: Changes,
+  atMs: number,
+): void {
+  const request = { id: state.tasks.newRunId(task), name: task };
+  const refusal = findQuotaRefusal(state, { type: 'submitRuns', runs: [request], works: [] });
+  const run = refusal ? refused(refusal) : prepareRun(state, request, []);
+  if (run.ok && state.tasks.open < limits.taskRuns) state.tasks.add(run.value, atMs, changes.tasks);
+  else
+    changes.event(`task/${task}`, `not started: ${run.ok ? 'limit' : run.error.what}`, 'warning');
+  changes.changedResources.add(`Task/${task}`);
+}
+
+function prepareRun(
+  state: OrchestratorState,
+  request: RunRequest,
+  works: readonly TaskWork[],
+): Refusable<NewRun> {
+  const { id, name, parameters = {} } = request;
+  if (request.work !== undefined) {
+    const work = must(works[request.work], 'a work');
+    return withPresentContents(state, { id, name, work });
+  }
+  const record = state.resource('Task', name);
+  if (!record) return refuse('not_found', `task ${name}`);
+  const spec = record.spec as DeclaredTask;
+  const unknown = Object.keys(parameters).find((key) => !Object.hasOwn(spec.parameters, key));
+  if (unknown !== undefined) return refuse('conflict', `task ${name} has no parameter ${unknown}`);
+  const env: Record<string, string> = {};
+  for (const [key, fallback] of Object.entries(spec.parameters)) {
+    const value = parameters[key] ?? fallback;
+    if (value === null) return refuse('conflict', `task ${name} needs the parameter ${key}`);
+    env[key] = value;
+  }
+  return withPresentContents(state, { id, name, isDeclared: true, work: workOfTask(record), env });
+}
+
+const declaredWorks = new WeakMap<ResourceRecord, TaskWork>();
+
+function workOfTask(record: ResourceRecord): TaskWork {
+  const known = declaredWorks.get(record);
+  if (known) return known;
+  const work = workOf(record.spec as DeclaredTask);
+  declaredWorks.set(record, work);
+  return work;
+}
+
+function withPresentContents(state: OrchestratorState, run: NewRun): Refusable<NewRun> {
+  const { program } = run.work;
+  const namespace = namespaceOfId(run.id);
+  const missing = missingContents(state, program, namespace);
+  if (missing.length > 0) return refuse('conflict', explainMissing(`run ${run.id}`, missing));
+  const complete = withContents(state, program, namespace);
+  const { inputs } = run.work.rules;
+  if (complete === program && inputs.length === 0) return ok(run);
+  const blobs = [...(complete.blobs ?? [])];
+  for (const { object: key, path } of inputs) {
+    const object = state.objects.get(key);
+    if (!object || !mayUse(namespace, namespaceOfKey(key), object))
+      return refuse('conflict', `run ${run.id} needs the object ${key}`);
+    const { bytes, sha256 } = object;
+    blobs.push({ name: key, path, sha256, bytes, folder: false });
+  }
+  const work = {
+    program: blobs.length === 0 ? complete : { ...complete, blobs },
+    rules: { ...run.work.rules, inputs: [] },
+  };
+  return ok({ ...run, work });
+}
+
+function refuse(code: RequestRefusal['code'], what: string): Refusable<never> {
+  return refused({ code, what, details: [] });
+}
+
+/** The view of a task shows its last run. */
+function noteTasks(runs: readonly NewRun[], changes: Changes): void {
+  for (const { isDeclared, name } of runs)
+    if (isDeclared) changes.changedResources.add(`Task/${name}`);
+}

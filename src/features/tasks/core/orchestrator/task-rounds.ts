@@ -1,0 +1,192 @@
+/**
+ * The leader's decisions about tasks: records results, and leases parts that wait to children with
+ * room. As for services (I1), one round is in flight at a time, so a busy leader decides about many
+ * tasks at once.
+ */
+
+import { isPending } from '../../../../core/base/deadlines.ts';
+import { limits } from '../../../../core/base/limits/limits.ts';
+import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
+import type { ProposalTracker } from '../../../../core/orchestrator/leadership/proposal-tracker.ts';
+import type { Rounds } from '../../../../core/orchestrator/rounds.ts';
+import { quotaLookup } from '../../../../core/quotas/namespace-use.ts';
+import { planLeases, type TaskChild } from '../plan-leases.ts';
+import { attemptId } from '../records.ts';
+import { firstThatFit } from '../result-size.ts';
+import type { BeginTask, TaskStep } from '../steps.ts';
+import { RETRY_PAUSE_MAX_MS } from '../steps.ts';
+import type { TaskReport } from '../task-messages.ts';
+import { isGone, partsToGiveUp, placesOfRun, taskChildren } from './task-places.ts';
+import { TaskSchedules } from './task-schedules.ts';
+import { TaskSessions } from './task-sessions.ts';
+
+/** A child that ends tasks quickly gets as many ahead as it has ended in this time. */
+const AHEAD_MS = 250;
+/** It ends them quickly if it has ended so many in this time. */
+const AHEAD_FROM = 4;
+
+interface Pace {
+  sinceMs: number;
+  ended: number;
+  before: number;
+}
+
+export class TaskRounds implements Rounds {
+  readonly #context: OrchestratorContext;
+  readonly #proposals: ProposalTracker;
+  readonly sessions: TaskSessions;
+  readonly #schedules: TaskSchedules;
+  readonly #paces = new Map<string, Pace>();
+  #inFlight: number | null = null;
+  #isPaused = false;
+  /** Anything has changed since the last round. */
+  #isDirty = true;
+
+  constructor(context: OrchestratorContext, proposals: ProposalTracker) {
+    this.#context = context;
+    this.#proposals = proposals;
+    this.sessions = new TaskSessions(context);
+    this.#schedules = new TaskSchedules(context);
+    const touch = () => this.touch();
+    context.feed.subscribe({
+      childChanged: touch,
+      childrenChanged: touch,
+      capacityFreed: touch, // also after each request
+      observationsReset: touch,
+    });
+  }
+
+  /** Also called when tasks have changed, and when time has passed. */
+  touch(): void {
+    this.#isDirty = true;
+  }
+
+  get isAnyDue(): boolean {
+    return this.#steps().length > 0;
+  }
+
+  decide(): void {
+    const isDirty = this.#isDirty || this.sessions.results.size > 0;
+    if (this.#inFlight !== null || this.#isPaused || !isDirty) return;
+    this.#isDirty = false;
+    const steps = this.#steps();
+    if (steps.length === 0) return;
+    this.#inFlight = this.#proposals.propose({ type: 'tasks', steps });
+    for (const step of steps)
+      if (step.do === 'record') this.#notePace(step.child, step.reports.filter(hasRun).length);
+  }
+
+  committed(proposal: number): void {
+    if (proposal === this.#inFlight) this.#inFlight = null;
+    // Requests and orders of the parent change tasks, too.
+    this.#isDirty = true;
+  }
+
+  dropped(proposal: number): void {
+    if (proposal !== this.#inFlight) return;
+    this.#inFlight = null;
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#isDirty = true;
+  }
+
+  #steps(): readonly (TaskStep | BeginTask)[] {
+    const begin = this.#schedules.due();
+    return this.#context.state.tasks.open === 0 ? begin : [...begin, ...this.#stepsOfRuns()];
+  }
+
+  #stepsOfRuns(): readonly TaskStep[] {
+    const { nowMs, state } = this.#context;
+    const { tasks } = state;
+    const steps = [
+      ...this.#resultsToRecord(),
+      ...this.#leasesToReclaim(),
+      ...this.#pausesThatEnd(),
+    ];
+    if (tasks.waiting.size === 0 && tasks.unplaced.size === 0) return steps;
+    const known = taskChildren(this.#context, (child) => this.#aheadOf(child));
+    const connected = known.filter(({ isConnected }) => isConnected);
+    return [
+      ...steps,
+      ...this.#runsToPlace(known),
+      ...planLeases(tasks, connected, steps, {
+        most: limits.taskLeases,
+        nowMs,
+        quotas: quotaLookup(state),
+      }),
+      ...partsToGiveUp(this.#context, known), // of those that are not leased now
+    ];
+  }
+
+  #resultsToRecord(): TaskStep[] {
+    const byChild = new Map<string, TaskReport[]>();
+    const next = firstThatFit(this.sessions.results.values(), ({ report }) => report);
+    for (const { child, report } of next.slice(0, limits.taskLeases)) {
+      const reports = byChild.get(child) ?? [];
+      byChild.set(child, reports);
+      reports.push(report);
+    }
+    return [...byChild].map(([child, reports]) => ({ do: 'record', child, reports }));
+  }
+
+  #leasesToReclaim(): TaskStep[] {
+    const { nowMs, observations, state } = this.#context;
+    return [...state.tasks.leases.children].flatMap((child): TaskStep[] => {
+      const kind = state.children.get(child)?.record.kind;
+      const link = observations.children.get(child);
+      const isLost =
+        kind === undefined || (link && nowMs >= link.restartEndsMs && isGone(link, nowMs));
+      return isLost ? [{ do: 'reclaim', child }] : [];
+    });
+  }
+
+  #pausesThatEnd(): TaskStep[] {
+    const { nowMs, state } = this.#context;
+    const attempts = [...state.tasks.paused.values()]
+      .filter(({ part }) => !isPending(part.pausedUntilMs ?? 0, nowMs, 2 * RETRY_PAUSE_MAX_MS))
+      .map((one) => attemptId(one))
+      .slice(0, limits.taskLeases);
+    return attempts.length > 0 ? [{ do: 'resume', attempts }] : [];
+  }
+
+  #runsToPlace(known: readonly TaskChild[]): TaskStep[] {
+    const { state } = this.#context;
+    if (state.tasks.unplaced.size === 0) return [];
+    const isKnown =
+      this.#context.areChildrenKnown && known.every(({ summary }) => !summary.isIncomplete);
+    const runs = isKnown ? [...state.tasks.unplaced] : [];
+    return runs.map((run) => ({
+      do: 'place',
+      run: run.id,
+      ...placesOfRun(this.#context, run, known),
+    }));
+  }
+
+  #notePace(child: string, ended: number): void {
+    const { nowMs } = this.#context;
+    const pace = this.#paces.get(child) ?? { sinceMs: nowMs, ended: 0, before: 0 };
+    this.#paces.set(child, pace);
+    if (nowMs - pace.sinceMs >= AHEAD_MS) {
+      pace.before = nowMs - pace.sinceMs < 2 * AHEAD_MS ? pace.ended : 0;
+      pace.ended = 0;
+      pace.sinceMs = nowMs;
+    }
+    pace.ended += ended;
+  }
+
+  #aheadOf(child: string): number {
+    const { nowMs } = this.#context;
+    const pace = this.#paces.get(child);
+    if (!pace || nowMs - pace.sinceMs > 2 * AHEAD_MS) return 0;
+    const ended = Math.max(pace.before, pace.ended);
+    return ended < AHEAD_FROM ? 0 : ended;
+  }
+}
+
+/** Whether the child has run the program to its end. */
+function hasRun({ outcome }: TaskReport): boolean {
+  return outcome === 'succeeded' || outcome === 'failed' || outcome === 'timedOut';
+}

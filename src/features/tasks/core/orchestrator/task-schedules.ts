@@ -1,0 +1,57 @@
+/**
+ * Finds the tasks whose schedules say that they start now. Times that have passed while no leader
+ * was there are made up once.
+ */
+
+import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
+import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
+import type { BeginTask } from '../steps.ts';
+import type { DeclaredTask, TaskSchedule } from '../task.ts';
+
+/** The first time after `afterMs`. Null: there is none, or the schedule is not valid. */
+export type NextStart = (schedule: TaskSchedule, afterMs: number) => number | null;
+
+export class TaskSchedules {
+  readonly #context: OrchestratorContext;
+  /** By task. Computed again when the task or the time of its last start changes. */
+  readonly #next = new Map<
+    string,
+    {
+      readonly record: ResourceRecord;
+      readonly handledMs: number;
+      /** `startMs` is the first start after this time. */
+      readonly afterMs: number;
+      readonly startMs: number | null;
+    }
+  >();
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+  }
+
+  due(): BeginTask[] {
+    const { nowMs, state } = this.#context;
+    return state.resourcesOf('Task').flatMap((record): BeginTask[] => {
+      const startMs = this.#nextStartOf(record);
+      return startMs !== null && startMs <= nowMs ? [{ do: 'begin', task: record.name }] : [];
+    });
+  }
+
+  #nextStartOf(record: ResourceRecord): number | null {
+    const { init, nowMs, state } = this.#context;
+    const { schedule } = record.spec as DeclaredTask;
+    if (!schedule) return null;
+    const handledMs = state.tasks.triggers.handledMsOf(record.name);
+    const known = this.#next.get(record.name);
+    if (known?.record === record && known.handledMs === handledMs) {
+      // If the clock was set back, the next start is sooner. Once it is right again, as after a
+      // boot in 1970, the times that were handled before must not start the task again.
+      const hasCaughtUp = known.afterMs < handledMs && handledMs <= nowMs;
+      if (known.afterMs <= nowMs && !hasCaughtUp) return known.startMs;
+    }
+    const afterMs = Math.min(handledMs, nowMs);
+    const startMs = init.nextStart?.(schedule, afterMs) ?? null;
+    this.#next.set(record.name, { record, handledMs, afterMs, startMs });
+    return startMs;
+  }
+}

@@ -1,0 +1,156 @@
+/**
+ * The messages between this orchestrator and its children about tasks. After a hello, a child gets
+ * everything that it should know again. So a message that was lost with a session does no harm.
+ */
+import { scopeOfAttempt } from '../../../../core/access/scopes.ts';
+import { limits } from '../../../../core/base/limits/limits.ts';
+import type { PeerReport } from '../../../../core/model/messages/peer-report.ts';
+import { withClusterValues } from '../../../../core/model/spec/templates.ts';
+import { withoutChanges } from '../../../../core/orchestrator/children/desired.ts';
+import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
+import { type OrdersForChild, TaskChanges } from '../changes.ts';
+import { attemptId, type PartOfRun } from '../records.ts';
+import { countsReport } from '../steps.ts';
+import { filesOf } from '../store-outputs.ts';
+import type { TaskOrders, TaskReport, TaskWork } from '../task-messages.ts';
+import type { WorkRecord } from '../works.ts';
+
+/** With the longest outputs, so many take half of what a vote may bring (`peerAttachmentBytes`). */
+const PEER_RESULTS = 64;
+
+export class TaskSessions {
+  readonly #context: OrchestratorContext;
+  /** Results that are not recorded yet, by the id of the attempt. */
+  readonly results = new Map<string, { readonly child: string; readonly report: TaskReport }>();
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+    context.feed.subscribe({ observationsReset: () => this.results.clear() });
+  }
+
+  /** `reports`: all attempts that the child has. */
+  helloReceived(child: string, reports: readonly TaskReport[]): void {
+    const { tasks } = this.#context.state;
+    const known = new Set(reports.map(({ id }) => id));
+    const orders = new TaskChanges().ordersFor(child);
+    for (const [id, one] of tasks.leases.of(child).parts)
+      if (!known.has(id)) orders.start.push(one);
+    for (const { id, outcome } of reports) {
+      const one = tasks.find(id);
+      if (outcome === undefined && (!one || one.part.end)) orders.stop.push(id);
+    }
+    this.#send(child, orders);
+    this.reported(child, reports);
+  }
+
+  reported(child: string, reports: readonly TaskReport[]): void {
+    const orders = new TaskChanges().ordersFor(child);
+    const isNode = this.#context.state.children.get(child)?.record.kind === 'node';
+    for (const { node, places, ...own } of reports) {
+      const report = isNode ? own : { ...own, node, places };
+      if (countsReport(this.#context.state.tasks, child, report)) {
+        if (filesOf(report).length > 0) this.#context.emit({ type: 'fetchOutputs', child, report });
+        else this.results.set(report.id, { child, report });
+      } else if (report.outcome !== undefined) orders.recorded.push(report.id);
+    }
+    this.#send(child, orders);
+    if (this.results.size > 0) this.#context.emit({ type: 'reportToLeader' });
+  }
+
+  /** Its output files are stored, or it has failed. */
+  outputsFetched(child: string, report: TaskReport): void {
+    if (countsReport(this.#context.state.tasks, child, report)) {
+      this.results.set(report.id, { child, report });
+      this.#context.emit({ type: 'reportToLeader' });
+      return;
+    }
+    // Another attempt has ended the part meanwhile.
+    const orders = new TaskChanges().ordersFor(child);
+    orders.recorded.push(report.id);
+    this.#send(child, orders);
+  }
+
+  /** On demand: what another replica has to record. The others follow in the next report. */
+  get resultsForPeers(): NonNullable<PeerReport['tasks']> {
+    return [...this.results.values()].slice(0, PEER_RESULTS);
+  }
+
+  /** On demand: the children of another replica have reported these. */
+  peerReported(results: NonNullable<PeerReport['tasks']>): void {
+    for (const result of results)
+      if (countsReport(this.#context.state.tasks, result.child, result.report))
+        this.results.set(result.report.id, result);
+  }
+
+  /** An entry of the log has changed these. */
+  changed({ orders, runs }: TaskChanges): void {
+    for (const name of runs) {
+      this.#context.parentTasks.runChanged(name);
+      this.#context.emit({ type: 'changed', kind: 'run', name });
+    }
+    for (const [child, own] of orders) {
+      for (const id of own.recorded) this.results.delete(id);
+      this.#send(child, own);
+    }
+    if (orders.size > 0 && this.results.size > 0) this.#context.emit({ type: 'reportToLeader' });
+  }
+
+  #send(child: string, orders: OrdersForChild): void {
+    const context = this.#context;
+    const link = context.observations.children.get(child);
+    if (!link?.session || link.via !== null) return;
+    const message = withoutChanges(context.state, link, link.session);
+    const isCluster = context.state.children.get(child)?.record.kind === 'cluster';
+    for (const tasks of this.#messagesOf(orders)) {
+      const works = isCluster ? tasks.works : tasks.works.map((work) => this.#forNode(work));
+      context.emit({
+        type: 'sendToChild',
+        child,
+        message: { ...message, tasks: { ...tasks, works } },
+      });
+      context.diskQuotas.sendFor(child, tasks.start, scopeOfAttempt);
+    }
+  }
+
+  /** A cluster replaces its values for its own nodes, as in services. */
+  #forNode<T extends TaskWork>(work: T): T {
+    return { ...work, program: withClusterValues(work.program, this.#context.placeValues) };
+  }
+
+  *#messagesOf({ recorded, start, stop }: OrdersForChild): Iterable<TaskOrders> {
+    let rest: readonly PartOfRun[] = start;
+    let others = { recorded, stop };
+    while (rest.length > 0 || others.recorded.length > 0 || others.stop.length > 0) {
+      const { count, works } = this.#firstWorks(rest);
+      const first = rest.slice(0, count);
+      yield {
+        works,
+        start: first.map((one) => ({
+          id: attemptId(one),
+          name: one.run.name,
+          work: one.run.work,
+          env: one.run.env,
+        })),
+        ...others,
+      };
+      rest = rest.slice(count);
+      others = { recorded: [], stop: [] };
+    }
+  }
+
+  /** As many as fit into one message, with their works. */
+  #firstWorks(start: readonly PartOfRun[]): { count: number; works: WorkRecord[] } {
+    const works = new Set<WorkRecord>();
+    let count = 0;
+    let length = 0;
+    for (const { run } of start.slice(0, limits.taskLeases)) {
+      const work = this.#context.state.tasks.workOf(run);
+      if (run.env) length += JSON.stringify(run.env).length;
+      if (!works.has(work)) length += JSON.stringify(work).length;
+      if (length > limits.desiredBatchLength && count > 0) break;
+      works.add(work);
+      count += 1;
+    }
+    return { count, works: [...works] };
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * What a cluster reports to its parent about the attempts that it leases. Each of them is a run
+ * here.
+ */
+
+import type { PartEnd, PartRecord, TaskRun } from './records.ts';
+import { shortenOutputs } from './result-size.ts';
+import type { TaskReport } from './task-messages.ts';
+import type { TaskQueue } from './task-queue.ts';
+
+type Result = NonNullable<TaskReport['places']>[number];
+
+export class ParentReports {
+  readonly #queue: TaskQueue;
+  /** By run. The report of an unchanged run is the same object. */
+  readonly reports = new Map<string, TaskReport>();
+
+  constructor(queue: TaskQueue) {
+    this.#queue = queue;
+  }
+
+  runChanged(id: string): void {
+    const run = this.#queue.runs.get(id);
+    if (!run) this.reports.delete(id);
+    else if (run.isOfParent) this.reports.set(id, this.#reportOf(run));
+  }
+
+  /** The state was replaced by a snapshot. */
+  reset(): void {
+    this.reports.clear();
+    for (const id of this.#queue.runs.keys()) this.runChanged(id);
+  }
+
+  #reportOf(run: TaskRun): TaskReport {
+    const { id, endedAtMs, parts } = run;
+    const [first] = parts;
+    if (endedAtMs === undefined) return this.reports.get(id) ?? { id };
+    const { parallel, retries } = this.#queue.workOf(run).rules;
+    if (typeof parallel === 'number')
+      return first?.end
+        ? { ...resultOf(first.end), id, failures: first.failures }
+        : { id, outcome: 'returned' };
+    // The nodes have been tried as often as the task says.
+    return { ...summaryOfPlaces(parts), id, failures: retries + 1 };
+  }
+}
+
+/** The results of single nodes, also of those in clusters. */
+export function resultsOfPlaces(parts: readonly PartRecord[]): Result[] {
+  return parts.flatMap(({ end }) => {
+    if (!end) return [];
+    const { node = '', places } = end;
+    // The path of a node begins with the names of its clusters.
+    const cluster = node.split('/', 1)[0];
+    return places
+      ? places.map((place) => ({ ...place, node: `${cluster}/${place.node ?? ''}` }))
+      : [resultOf(end)];
+  });
+}
+
+function resultOf(end: PartEnd): Result {
+  const { exitCode, node, outcome, output, outputs, ranMs, reason } = end;
+  return { exitCode, node, outcome: outcome ?? 'refused', output, outputs, ranMs, reason };
+}
+
+function summaryOfPlaces(parts: readonly PartRecord[]): Result & Pick<TaskReport, 'places'> {
+  const places = shortenOutputs(resultsOfPlaces(parts));
+  const failed = places.filter(({ outcome }) => outcome !== 'succeeded');
+  const [first] = failed;
+  return first
+    ? { outcome: first.outcome, reason: `${failed.length} of ${places.length} have failed`, places }
+    : { outcome: 'succeeded', places };
+}

@@ -1,0 +1,202 @@
+/**
+ * Chooses children for the parts that wait: in the order of their ranks, each to a child with room
+ * for it. A part that fits nowhere lets smaller ones pass. Ranks count only within a namespace.
+ */
+
+import { must } from '../../../core/base/assert.ts';
+import { add, fits, loadOf, subtract, ZERO } from '../../../core/capacity/vectors.ts';
+import { hasFeature } from '../../../core/model/features.ts';
+import { type ResourceVector, UNCLEAR } from '../../../core/model/messages/summary.ts';
+import { type LabelledChild, mayMatch } from '../../../core/orchestrator/children/child-labels.ts';
+import { FairLines, type PartLine } from './fair-share.ts';
+import { attemptId, OWN_NODES } from './records.ts';
+import type { TaskStep } from './steps.ts';
+import type { TaskQueue } from './task-queue.ts';
+import { PlannedUse, type QuotaLookup } from './task-quotas.ts';
+import type { TaskDemand, WaitingPart } from './waiting-parts.ts';
+
+export interface TaskChild extends LabelledChild {
+  /** Only parts that are bound to this child may run there. */
+  readonly isCordoned: boolean;
+  readonly software: string;
+  /** How many parts it may lease beyond its free resources, because it ends others quickly. */
+  readonly ahead: number;
+}
+
+/** A part that has waited for this time is not passed by smaller ones any more. */
+const ROOM_KEPT_AFTER_MS = 60_000;
+/** Bounds the time of one round, in comparisons of a demand with a child. */
+const COMPARISONS_MAX = 100_000;
+
+/** The room of a child, less what this round leases to it. */
+interface Room {
+  readonly child: TaskChild;
+  /** What it has for tasks in all. */
+  readonly all: ResourceVector;
+  free: ResourceVector;
+  ahead: number;
+  readonly attempts: string[];
+}
+
+/** Waiting parts with the same demand. */
+interface Line extends PartLine {
+  readonly rest: Iterator<WaitingPart>;
+  /** The children that meet the demand and may have room. Null: not determined yet. */
+  rooms: Room[] | null;
+  /** Those that are full, but may get it ahead. */
+  readonly full: Room[];
+  /** The child whose turn it is. */
+  turn: number;
+}
+
+/** `before`: the steps of the same round, which free what ended attempts have leased. */
+export function planLeases(
+  queue: TaskQueue,
+  children: readonly TaskChild[],
+  before: readonly TaskStep[],
+  { most, nowMs, quotas }: { most: number; nowMs: number; quotas: QuotaLookup },
+): TaskStep[] {
+  const freed = freedBy(queue, before);
+  const rooms = children.map((child) => roomOf(queue, child, freed.get(child.name) ?? ZERO));
+  const byName = new Map(rooms.map((room) => [room.child.name, room]));
+  const lines = new FairLines(linesOf(queue), queue.leases);
+  const planned = new PlannedUse(quotas);
+  let comparisons = 0;
+  let count = 0;
+  for (let line = lines.pop(); line && count < most; line = lines.pop()) {
+    if (!planned.allows(line.first, line.first.demand.need)) continue;
+    if (line.rooms === null) {
+      comparisons += line.first.demand.place ? 1 : rooms.length;
+      if (comparisons > COMPARISONS_MAX && comparisons > rooms.length) break;
+      line.rooms = roomsFor(line.first.demand, rooms, byName);
+    }
+    if (!leaseFirst(line)) {
+      // The others of this line do not fit either.
+      if (nowMs - line.first.run.createdAtMs > ROOM_KEPT_AFTER_MS) keepRoom(line.first, byName);
+      continue;
+    }
+    planned.add(line.first, line.first.demand.need);
+    lines.countLease(line);
+    count += 1;
+    const next = line.rest.next();
+    if (next.done) continue;
+    line.first = next.value;
+    lines.push(line);
+  }
+  return rooms.flatMap(({ attempts, child }): TaskStep[] =>
+    attempts.length > 0 ? [{ do: 'lease', child: child.name, attempts }] : [],
+  );
+}
+
+function freedBy(
+  queue: TaskQueue,
+  steps: readonly TaskStep[],
+): ReadonlyMap<string, ResourceVector> {
+  const freed = new Map<string, ResourceVector>();
+  for (const step of steps) {
+    if (step.do !== 'record') continue;
+    const { parts } = queue.leases.of(step.child);
+    for (const { id } of step.reports) {
+      const one = parts.get(id);
+      if (one) freed.set(step.child, add(freed.get(step.child) ?? ZERO, queue.needOf(one)));
+    }
+  }
+  return freed;
+}
+
+function roomOf(queue: TaskQueue, child: TaskChild, freed: ResourceVector): Room {
+  const { free, taskRoom = ZERO } = child.summary;
+  const all = add(free, taskRoom);
+  const { need, parts } = queue.leases.of(child.name);
+  const leased = subtract(need, freed);
+  // Estimates how many of its leased parts still wait for resources.
+  const waiting = parts.size * (1 - 1 / Math.max(1, loadOf(leased, all)));
+  const ahead = Math.max(0, child.ahead - waiting);
+  const isUnable = child.kind === 'node' && child.summary.isDiskFull;
+  return isUnable
+    ? { child, all: ZERO, free: ZERO, ahead: 0, attempts: [] }
+    : { child, all, free: subtract(all, leased), ahead, attempts: [] };
+}
+
+function roomsFor(
+  demand: TaskDemand,
+  rooms: readonly Room[],
+  byName: ReadonlyMap<string, Room>,
+): Room[] {
+  const { place, refusedBy = [] } = demand;
+  const possible = place ? [byName.get(place) ?? []].flat() : rooms;
+  const open = possible.filter(({ child }) => !refusedBy.includes(child.name));
+  if (place) return open;
+  return open.filter(
+    ({ child }) =>
+      !child.isCordoned &&
+      (place !== OWN_NODES || child.kind === 'node') &&
+      meetsDemand(child, demand),
+  );
+}
+
+function linesOf(queue: TaskQueue): Line[] {
+  const lines: Line[] = [];
+  for (const heap of queue.waiting.heaps()) {
+    const rest = heap.inOrder()[Symbol.iterator]();
+    const first = rest.next();
+    if (!first.done)
+      lines.push({ at: -1, rest, first: first.value, rooms: null, full: [], turn: 0 });
+  }
+  return lines;
+}
+
+/** Leases the first part of the line to the next child that has room for it. */
+function leaseFirst(line: Line): boolean {
+  const { first, full, rooms } = line;
+  const { need } = first.demand;
+  while (rooms && rooms.length > 0) {
+    const turn = line.turn % rooms.length;
+    const room = must(rooms[turn], 'a room');
+    if (fits(need, room.free)) {
+      room.free = subtract(room.free, need);
+      leaseTo(room, first);
+      line.turn = turn + 1;
+      return true;
+    }
+    rooms.splice(turn, 1);
+    full.push(room);
+    line.turn = turn;
+  }
+  const quick = full.find(({ ahead, all }) => ahead >= 1 && fits(need, all));
+  if (!quick) return false;
+  quick.ahead -= 1;
+  leaseTo(quick, first);
+  return true;
+}
+
+function leaseTo({ attempts }: Room, part: WaitingPart): void {
+  attempts.push(attemptId(part, part.part.attempt + 1));
+}
+
+/** This part has waited too long: reserve a child for it. */
+function keepRoom({ demand }: WaitingPart, rooms: ReadonlyMap<string, Room>): void {
+  const able = [...rooms.values()].find(
+    ({ all, child }) =>
+      fits(demand.need, all) &&
+      (demand.place ? child.name === demand.place : !child.isCordoned) &&
+      !demand.refusedBy?.includes(child.name) &&
+      meetsDemand(child, demand),
+  );
+  if (!able) return;
+  able.free = ZERO;
+  able.ahead = 0;
+}
+
+export function meetsDemand(child: TaskChild, demand: TaskDemand): boolean {
+  const { features, need, runtime, select } = demand;
+  return (
+    features.every((feature) => hasFeature(child.software, feature)) &&
+    child.summary.groups.some(
+      (group) =>
+        (group.runtimes.includes(runtime) || group.runtimes.includes(UNCLEAR)) &&
+        fits(need, group.largest) &&
+        mayMatch(select, group, child),
+    )
+  );
+}

@@ -1,0 +1,35 @@
+/** Keeps the results of tasks within the limits of messages and of entries of the log. */
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { TaskReport } from './task-messages.ts';
+
+/** About the length of a result without its texts. */
+const FIELDS_LENGTH = 250;
+
+type Result = Pick<TaskReport, 'output' | 'reason'>;
+
+function lengthOf({ output = '', reason = '' }: Result): number {
+  return FIELDS_LENGTH + output.length + reason.length;
+}
+
+/** The first results that fit into one message, at least one. */
+export function firstThatFit<T>(results: Iterable<T>, reportOf: (result: T) => TaskReport): T[] {
+  const first: T[] = [];
+  let length = 0;
+  for (const result of results) {
+    const { places = [], ...own } = reportOf(result);
+    for (const one of [own, ...places]) length += lengthOf(one);
+    if (first.length > 0 && length > limits.taskResultsLength) return first;
+    first.push(result);
+  }
+  return first;
+}
+
+/** Shortens the outputs of many nodes, so that their results fit into one message. */
+export function shortenOutputs<T extends Result>(places: readonly T[]): T[] {
+  const length = Math.floor(limits.taskResultsLength / Math.max(1, places.length));
+  return places.map((place) =>
+    place.output === undefined || place.output.length <= length
+      ? place
+      : { ...place, output: place.output.slice(-length) },
+  );
+}

@@ -1,0 +1,115 @@
+/** What the API shows of runs. Nothing here changes anything. */
+
+import { resultsOfPlaces } from './parent-reports.ts';
+import { attemptId, type PartRecord, type TaskRun } from './records.ts';
+import type { PartView, RunSelection, RunView } from './run-view.ts';
+import type { TaskState } from './task.ts';
+import type { TaskReport } from './task-messages.ts';
+import type { TaskQueue } from './task-queue.ts';
+
+/** The state of a run is the first of these that one of its parts has. */
+const WORST_FIRST: readonly TaskState[] = [
+  'RUNNING',
+  'QUEUED',
+  'FAILED',
+  'TIMED_OUT',
+  'CANCELLED',
+  'SUCCEEDED',
+];
+
+const STATE_OF_OUTCOME = {
+  succeeded: 'SUCCEEDED',
+  failed: 'FAILED',
+  timedOut: 'TIMED_OUT',
+  interrupted: 'FAILED',
+  refused: 'FAILED',
+  returned: 'CANCELLED',
+} as const satisfies Record<NonNullable<TaskReport['outcome']>, TaskState>;
+
+export function runViews(queue: TaskQueue, selection: RunSelection): RunView[] {
+  const { after = '', limit, newest, task } = selection;
+  return [...queue.runs.values()]
+    .filter(({ id, name }) => id > after && (task === undefined || name === task))
+    .filter(({ id }) => selection.isIncluded?.(id) ?? true)
+    .sort(newest ? (a, b) => b.number - a.number : (a, b) => (a.id < b.id ? -1 : 1))
+    .slice(0, limit)
+    .map(runView);
+}
+
+export function runView(run: TaskRun): RunView {
+  const { createdAtMs, endedAtMs, id, name, parts } = run;
+  const states = new Set(parts.map(stateOfPart));
+  return {
+    id,
+    name,
+    state: WORST_FIRST.find((state) => states.has(state)) ?? 'QUEUED',
+    createdAtMs,
+    endedAtMs: endedAtMs ?? null,
+    parts: parts.flatMap((part, index) => {
+      const attempt = attemptId({ run, part, index });
+      return part.end?.places ? placeViews(part, attempt) : partView(part, attempt);
+    }),
+  };
+}
+
+function stateOfPart({ child, end }: PartRecord): TaskState {
+  return end?.state ?? (child === undefined ? 'QUEUED' : 'RUNNING');
+}
+
+/** A cluster has run it on several nodes. */
+function placeViews(part: PartRecord, id: string): PartView[] {
+  return resultsOfPlaces([part]).map(
+    ({ exitCode = null, node = '', outcome, output = '', ranMs = null, reason = '' }) => ({
+      id,
+      state: STATE_OF_OUTCOME[outcome ?? 'refused'],
+      ...{ reason, node, attempt: part.attempt, exitCode, output, ranMs },
+    }),
+  );
+}
+
+function partView(part: PartRecord, id: string): PartView {
+  const { attempt, child, end, failures, isCluster, pausedUntilMs } = part;
+  const pause =
+    pausedUntilMs === undefined
+      ? ''
+      : `it has failed ${failures === 1 ? 'once' : `${failures} times`}, and is repeated`;
+  return {
+    id,
+    state: stateOfPart(part),
+    reason: end?.reason ?? pause,
+    node: end?.node ?? child ?? '',
+    isCluster: end ? undefined : isCluster,
+    attempt,
+    exitCode: end?.exitCode ?? null,
+    output: end?.output ?? '',
+    ranMs: end?.ranMs ?? null,
+  };
+}
+
+export interface TaskOutput {
+  /** The child that has the output. Null: no child has started the task. */
+  readonly child: string | null;
+  /** The name of the attempt there. */
+  readonly attempt: string;
+  /** The path from this child to the node, if the child is a cluster and the task has ended. */
+  readonly node: string | undefined;
+}
+
+/**
+ * `id`: a run, or an attempt. In a cluster, an attempt of the parent is a run. Null: there is no
+ * such run.
+ */
+export function taskToRead(queue: TaskQueue, id: string): TaskOutput | null {
+  const run = queue.runs.get(id);
+  const part = run?.parts[0];
+  const found = run && part ? { run, part, index: 0, attempt: part.attempt } : queue.find(id);
+  if (!found) return null;
+  const { child, end } = found.part;
+  return outputOn(child ?? end?.node ?? '', attemptId(found, found.attempt));
+}
+
+/** `node`: its path from here, or a child. */
+export function outputOn(node: string, attempt: string): TaskOutput {
+  const [child = '', ...rest] = node.split('/');
+  return { child: child || null, attempt, node: rest.join('/') || undefined };
+}

@@ -1,0 +1,158 @@
+/**
+ * Tasks in messages between a parent and its child (ADR 0029). The parent leases attempts to the
+ * child, and the child reports their results until the parent has recorded them.
+ */
+import * as z from 'zod/mini';
+import { ID_PATTERN } from '../../../core/base/ids.ts';
+import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { fullNameSchema } from '../../../core/model/names.ts';
+import { objectKeySchema, placeKeySchema } from '../../../core/model/object.ts';
+import { fileBlobSchema } from '../../../core/model/spec/artifact.ts';
+import { durationSchema, filePathSchema } from '../../../core/model/spec/fields.ts';
+import { COVERAGES, type PlainSpec } from '../../../core/model/spec/service.ts';
+import { storedPlainSpecSchema, writeSpec } from '../../../core/model/spec/stored-spec.ts';
+
+/** Where a task runs, how often it is tried, and for how long. */
+export const taskRulesSchema = z.strictObject({
+  /** Labels of the nodes that may run it, such as `arch=arm64,memory>=1GB`. */
+  select: z.optional(boundedString(limits.selectorLength).check(z.minLength(1))),
+  /**
+   * How many parts a run has. `per-node`: one for each node that `select` selects. `per-cluster`:
+   * one for each site with such a node.
+   */
+  parallel: z._default(
+    z.union(
+      [z.int().check(z.minimum(1), z.maximum(limits.taskParts)), z.enum(COVERAGES)],
+      `expected a whole number up to ${limits.taskParts}, per-node or per-cluster`,
+    ),
+    1,
+  ),
+  /** How many parts run at the same time. After a failure, no other begins. */
+  rolling: z.optional(z.int().check(z.minimum(1), z.maximum(limits.taskParts))),
+  /** A `kind: Queue`. Without one of this name, the order is first in, first out. */
+  queue: z._default(fullNameSchema, 'default'),
+  /** For queues with the order `priority`: higher comes first. */
+  priority: z._default(z.int().check(z.minimum(-1_000), z.maximum(1_000)), 0),
+  /** How long it runs, for queues with the order `shortest`. Without it, as long as last time. */
+  expected: z.optional(durationSchema),
+  /** Objects that it finds as files. A run gets the contents of the moment when it is submitted. */
+  inputs: z._default(
+    z
+      .array(
+        z.strictObject({
+          object: objectKeySchema,
+          /** As the path of an artifact. */
+          path: filePathSchema,
+        }),
+      )
+      .check(maxItems(limits.serviceArtifacts)),
+    [],
+  ),
+  /** Files that become objects when it has succeeded, at the orchestrator that got the request. */
+  outputs: z._default(
+    z
+      .array(
+        z.strictObject({
+          /** For a container, an absolute path. Otherwise relative to the working folder. */
+          path: filePathSchema,
+          object: placeKeySchema,
+        }),
+      )
+      .check(maxItems(limits.serviceArtifacts)),
+    [],
+  ),
+  /** An attempt that takes longer is ended. Without it, it may run for ever. */
+  timeout: z.optional(durationSchema),
+  /** How often a failed program is started again. */
+  retries: z._default(z.int().check(z.minimum(0), z.maximum(limits.taskRetries)), 0),
+  /** The pause before the first retry. It doubles each time. */
+  retryAfter: z._default(durationSchema, 10_000),
+});
+export type TaskRules = z.output<typeof taskRulesSchema>;
+
+/** What a run executes. Orchestrators and nodes treat the program like that of a service. */
+export interface TaskWork {
+  readonly program: PlainSpec;
+  readonly rules: TaskRules;
+}
+
+/** `ID.PART.ATTEMPT`. In a cluster, the attempt of the parent is a run. */
+export const attemptIdSchema = z.string().check(z.regex(ID_PATTERN));
+
+const workNumber = z.int().check(z.minimum(1));
+
+const startSchema = z.strictObject({
+  id: attemptIdSchema,
+  /** Of the task, for people. */
+  name: z.string(),
+  work: workNumber,
+  /** Further environment variables. */
+  env: z.optional(z.record(z.string(), z.string())),
+});
+
+/** From a parent to its child, in `desired`. */
+export const taskOrdersSchema = z.strictObject({
+  works: z._default(
+    z
+      .array(
+        z.strictObject({
+          number: workNumber,
+          program: storedPlainSpecSchema,
+          rules: taskRulesSchema,
+        }),
+      )
+      .check(maxItems(limits.taskLeases)),
+    [],
+  ),
+  /** Attempts that the child leases. `work`: one of `works`. */
+  start: z._default(z.array(startSchema).check(maxItems(limits.taskLeases)), []),
+  /** Their results do not matter any more. */
+  stop: z._default(z.array(attemptIdSchema), []),
+  /** The parent has recorded their results. */
+  recorded: z._default(z.array(attemptIdSchema), []),
+});
+export type TaskOrders = z.output<typeof taskOrdersSchema>;
+
+/** As JSON, with programs without their defaults. */
+export function withStoredPrograms(orders: TaskOrders): unknown {
+  const works = orders.works.map((work) => ({ ...work, program: writeSpec(work.program) }));
+  return { ...orders, works };
+}
+
+/**
+ * `interrupted`: it has ended without a result, because the node was off. `refused`: the child
+ * cannot run it. `returned`: the child has no room for it soon.
+ */
+export const ATTEMPT_OUTCOMES = [
+  'succeeded',
+  'failed',
+  'timedOut',
+  'interrupted',
+  'refused',
+  'returned',
+] as const;
+
+/** From a child to its parent, in `hello` and `report`. */
+const resultSchema = z.strictObject({
+  /** Missing while it waits or runs. */
+  outcome: z.optional(z.enum(ATTEMPT_OUTCOMES)),
+  exitCode: z.optional(z.int()),
+  /** For a person to read: `exited with code 1`. */
+  reason: z.optional(boundedString(limits.reasonLength)),
+  /** The end of its output. */
+  output: z.optional(boundedString(limits.taskOutputLength)),
+  /** The files of its `outputs`, in the same order. The child has them until this is recorded. */
+  outputs: z.optional(z.array(fileBlobSchema).check(maxItems(limits.serviceArtifacts))),
+  /** The path from the child to the node: missing for a node, `n2` for a cluster. */
+  node: z.optional(boundedString(limits.nodePathLength)),
+  ranMs: z.optional(z.number()),
+});
+export const taskReportSchema = z.extend(resultSchema, {
+  id: attemptIdSchema,
+  /** How many attempts a cluster has made that have failed. */
+  failures: z.optional(z.int()),
+  /** The results of single nodes, if a cluster runs it on each of them. */
+  places: z.optional(z.array(resultSchema).check(maxItems(limits.taskParts))),
+});
+export type TaskReport = z.output<typeof taskReportSchema>;

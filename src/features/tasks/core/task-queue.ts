@@ -1,0 +1,399 @@
+/**
+ * The runs of an orchestrator, as a part of its replicated state. Only steps.ts and requests of
+ * clients change it, one entry of the log at a time.
+ *
+ * Invariants (`assertTasks` checks them in simulation):
+ *  V1. Each part ends once, with one result.
+ *  V2. A part that has not ended waits, is leased to exactly one child, pauses after a failure, or
+ *      is held until other parts have succeeded.
+ *  V3. An attempt runs on one child, and its number is never used again.
+ *  V4. A run that was accepted ends, or still exists.
+ *  V5. With `rolling`, no more parts have begun at the same time. A cluster runs as many on its own
+ *      nodes, so its part counts as all of them.
+ */
+import { assert, must } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { idPrefixOf } from '../../../core/base/namespaces.ts';
+import type { ResourceVector } from '../../../core/model/messages/summary.ts';
+import type { TaskChanges } from './changes.ts';
+import { Leases } from './leases.ts';
+import { type QueueOrder, RANKS } from './orders.ts';
+import {
+  attemptId,
+  type PartEnd,
+  type PartOfRun,
+  type PartRecord,
+  parseAttemptId,
+  queueOf,
+  type RunPlaces,
+  type TaskRun,
+} from './records.ts';
+import type { TaskWork } from './task-messages.ts';
+import { type StoredTrigger, TaskTriggers } from './triggers.ts';
+import { demandOf, type WaitingPart, WaitingParts } from './waiting-parts.ts';
+import { type StoredWorks, type WorkRecord, Works } from './works.ts';
+
+export interface NewRun {
+  readonly id: string;
+  readonly name: string;
+  readonly work: TaskWork;
+  readonly isDeclared?: true | undefined;
+  readonly isOfParent?: true | undefined;
+  readonly env?: TaskRun['env'];
+}
+
+export interface StoredTasks {
+  readonly nextRun: number;
+  readonly works: StoredWorks;
+  readonly runs: readonly TaskRun[];
+  readonly triggers: readonly StoredTrigger[];
+  /** Of queues that are not first in, first out. */
+  readonly orders: readonly (readonly [string, QueueOrder])[];
+}
+
+/** Nothing is known about the duration of a task. */
+const UNKNOWN_MS = 60_000;
+
+export class TaskQueue {
+  readonly runs = new Map<string, TaskRun>();
+  readonly triggers = new TaskTriggers();
+  readonly #works = new Works();
+  readonly #orders = new Map<string, QueueOrder>();
+  nextRun = 1;
+
+  // Indexes, which `restore` rebuilds.
+  readonly leases = new Leases();
+  readonly waiting = new WaitingParts();
+  readonly #waitingParts = new Map<PartRecord, WaitingPart>();
+  /** After a failure. */
+  readonly paused = new Map<PartRecord, PartOfRun>();
+  /** Runs for each place that have no parts yet. */
+  readonly unplaced = new Set<TaskRun>();
+  /** Runs that have ended, oldest first, without those of the parent. */
+  readonly #ended = new Set<TaskRun>();
+  /** A new iteration would visit the places of all that were deleted before. */
+  #oldestEnded = this.#ended.values();
+  /** By declared task. */
+  readonly #lastRuns = new Map<string, TaskRun>();
+
+  /** How many runs have not ended. */
+  get open(): number {
+    return this.runs.size - this.#ended.size;
+  }
+
+  workOf(run: TaskRun): WorkRecord {
+    return this.#works.get(run.work);
+  }
+
+  works(): Iterable<WorkRecord> {
+    return this.#works.all();
+  }
+
+  needOf(one: PartOfRun): ResourceVector {
+    return demandOf(this.workOf(one.run), one.part).need;
+  }
+
+  /** The part of this attempt, which may be an old one. Null if its run does not exist any more. */
+  find(id: string): (PartOfRun & { readonly attempt: number }) | null {
+    const parsed = parseAttemptId(id);
+    if (!parsed) return null;
+    const { attempt, index, runId } = parsed;
+    const run = this.runs.get(runId);
+    const part = run?.parts[index];
+    return run && part ? { run, part, index, attempt } : null;
+  }
+
+  /** Null if its result is not kept. */
+  lastRunOf(task: string): TaskRun | null {
+    const last = this.#lastRuns.get(task);
+    return last && this.runs.get(last.id) === last ? last : null;
+  }
+
+  openRunsOf(task: string): TaskRun[] {
+    return [...this.runs.values()].filter(
+      ({ endedAtMs, isDeclared, name }) => isDeclared && name === task && endedAtMs === undefined,
+    );
+  }
+
+  /** For a run that no client has requested. */
+  newRunId(task: string): string {
+    let number = this.nextRun;
+    while (this.runs.has(`${idPrefixOf(task)}-${number}`)) number += 1;
+    return `${idPrefixOf(task)}-${number}`;
+  }
+
+  add(added: NewRun, atMs: number, changes: TaskChanges): void {
+    const { env, id, isDeclared, isOfParent, name, work } = added;
+    assert(!this.runs.has(id), `run ${id} exists already`);
+    const { parallel } = work.rules;
+    const number = this.nextRun++;
+    const run: TaskRun = {
+      ...{ id, number, name, isDeclared, isOfParent, env, work: this.#works.keep(work).number },
+      ...{ createdAtMs: atMs, parts: [], open: 0 },
+    };
+    this.runs.set(id, run);
+    if (isDeclared) this.#lastRuns.set(name, run);
+    changes.runs.add(id);
+    // The parent has split it already.
+    if (typeof parallel === 'number')
+      this.#addParts(run, isOfParent ? 1 : parallel, { places: [] });
+    else this.unplaced.add(run);
+  }
+
+  /** Gives a run for each place its parts. */
+  place(run: TaskRun, where: RunPlaces, changes: TaskChanges): void {
+    this.unplaced.delete(run);
+    this.#addParts(run, where.places.length, where);
+    changes.runs.add(run.id);
+  }
+
+  #addParts(run: TaskRun, count: number, { clusters, nodes, places }: RunPlaces): void {
+    const { rolling } = this.workOf(run).rules;
+    for (let index = 0; index < count; index += 1) {
+      const place = places[index];
+      const part: PartRecord = { attempt: 0, place };
+      run.parts.push(part);
+      run.open += 1;
+      if (rolling === undefined) this.#queue({ run, index, part });
+      else part.isHeld = true;
+      if (place === undefined || !clusters?.includes(place)) continue;
+      part.isCluster = true;
+      part.nodes = nodes?.[place];
+    }
+    if (rolling !== undefined) this.#beginHeld(run, rolling);
+  }
+
+  /** V5. */
+  #beginHeld(run: TaskRun, rolling: number): void {
+    let begun = countBegun(run, rolling);
+    for (const [index, part] of run.parts.entries()) {
+      if (!part.isHeld) continue;
+      begun += part.isCluster ? rolling : 1;
+      if (begun > rolling) return;
+      part.isHeld = undefined;
+      this.#queue({ run, index, part });
+    }
+  }
+
+  countWaitingIn(queue: string): number {
+    return this.#waitingIn(queue).length;
+  }
+
+  /** The parts that wait already get new ranks. */
+  setOrder(queue: string, order: QueueOrder): void {
+    if (order === 'fifo') this.#orders.delete(queue);
+    else this.#orders.set(queue, order);
+    for (const one of this.#waitingIn(queue)) {
+      this.#unqueue(one);
+      this.#queue(one);
+    }
+  }
+
+  #waitingIn(queue: string): WaitingPart[] {
+    const waiting = [...this.#waitingParts.values()];
+    return waiting.filter(({ run }) => queueOf(run, this.workOf(run)) === queue);
+  }
+
+  /** V3. */
+  lease(one: PartOfRun, child: string, changes: TaskChanges): void {
+    const { part, run } = one;
+    this.#unqueue(one);
+    part.attempt += 1;
+    part.child = child;
+    this.leases.add(one, this.needOf(one));
+    changes.ordersFor(child).start.push(one);
+    changes.runs.add(run.id);
+  }
+
+  /** The part waits for another attempt. */
+  queueAgain(one: PartOfRun, changes: TaskChanges): void {
+    this.#unqueue(one);
+    this.#unlease(one);
+    this.#queue(one);
+    changes.runs.add(one.run.id);
+  }
+
+  /** The child is silent, so another one gets the part. The attempt may still succeed. */
+  reclaim({ part }: PartOfRun): void {
+    if (part.child === undefined) return;
+    part.earlier = [...(part.earlier ?? []), { child: part.child, attempt: part.attempt }];
+  }
+
+  pause(one: PartOfRun, untilMs: number, changes: TaskChanges): void {
+    this.#unqueue(one);
+    this.#unlease(one);
+    one.part.pausedUntilMs = untilMs;
+    this.paused.set(one.part, one);
+    changes.runs.add(one.run.id);
+  }
+
+  /** V1. `reported`: the attempt that has ended it. All others are stopped. */
+  end(one: PartOfRun, end: PartEnd, changes: TaskChanges, reported?: string): void {
+    const { part, run } = one;
+    assert(part.end === undefined, `V1: ${run.id}.${one.index} ends once`);
+    this.#unqueue(one);
+    for (const { attempt, child } of attemptsOf(part)) {
+      const id = attemptId(one, attempt);
+      if (id !== reported) changes.ordersFor(child).stop.push(id);
+    }
+    part.earlier = undefined;
+    this.#unlease(one);
+    part.end = end;
+    if (run.isDeclared && end.ranMs !== undefined) this.triggers.noteRan(run.name, end.ranMs);
+    part.isHeld = undefined;
+    part.refusals = undefined;
+    run.open -= 1;
+    changes.runs.add(run.id);
+    if (run.open === 0) this.#runEnded(run, end.atMs, changes);
+    else this.#roll(run, end, changes);
+  }
+
+  /** `rolling`: others begin after a success, and none after anything else. */
+  #roll(run: TaskRun, end: PartEnd, changes: TaskChanges): void {
+    const { rolling } = this.workOf(run).rules;
+    if (rolling === undefined) return;
+    if (end.state === 'SUCCEEDED') {
+      this.#beginHeld(run, rolling);
+      return;
+    }
+    const held = run.parts.flatMap((part, index) => (part.isHeld ? { run, index, part } : []));
+    for (const { part } of held) part.isHeld = undefined;
+    const reason = `not run, because ${end.node ?? 'another part'} has failed`;
+    const cancelled = { state: 'CANCELLED', outcome: 'returned', atMs: end.atMs, reason } as const;
+    for (const one of held) this.end(one, { ...cancelled, node: one.part.place }, changes);
+  }
+
+  #runEnded(run: TaskRun, atMs: number, changes: TaskChanges): void {
+    run.endedAtMs = atMs;
+    this.unplaced.delete(run);
+    const hasSucceeded = run.parts.every(({ end }) => end?.state === 'SUCCEEDED');
+    if (run.isDeclared && hasSucceeded) changes.succeeded.push(run.name);
+    // Ended runs are in the order of their ends, also after a restart.
+    this.runs.delete(run.id);
+    this.runs.set(run.id, run);
+    if (run.isOfParent) return;
+    this.#ended.add(run);
+    if (this.#ended.size > limits.taskResults)
+      this.remove(must(this.#oldestEnded.next().value, 'the oldest run'), changes);
+  }
+
+  /** Ends the parts that have not ended. Their children stop them. */
+  cancel(run: TaskRun, atMs: number, changes: TaskChanges): void {
+    if (run.open === 0 && run.endedAtMs === undefined) this.#runEnded(run, atMs, changes);
+    for (const [index, part] of run.parts.entries()) {
+      if (part.end !== undefined) continue;
+      this.end({ run, index, part }, { state: 'CANCELLED', atMs }, changes);
+    }
+  }
+
+  /** V4. */
+  remove(run: TaskRun, changes: TaskChanges): void {
+    assert(run.endedAtMs !== undefined, `V4: ${run.id} has ended`);
+    this.#ended.delete(run);
+    this.runs.delete(run.id);
+    this.#works.release(run.work);
+    changes.runs.add(run.id);
+  }
+
+  #queue(one: PartOfRun): void {
+    const { index, part, run } = one;
+    const work = this.workOf(run);
+    const demand = demandOf(work, part);
+    const waiting = { run, index, part, demand, rank: this.#rankOf(run, work), at: -1 };
+    this.#waitingParts.set(part, waiting);
+    this.waiting.add(waiting);
+  }
+
+  #rankOf(run: TaskRun, work: TaskWork): number {
+    const [{ createdAtMs, isDeclared, name }, { rules }] = [run, work];
+    const rank = RANKS[this.#orders.get(queueOf(run, work)) ?? 'fifo'];
+    const learnedMs = isDeclared ? this.triggers.lastRanMsOf(name) : undefined;
+    const expectedMs = rules.expected ?? learnedMs ?? UNKNOWN_MS;
+    return rank({ createdAtMs, priority: rules.priority, expectedMs });
+  }
+
+  #unqueue({ part }: PartOfRun): void {
+    const waiting = this.#waitingParts.get(part);
+    if (waiting) this.waiting.remove(waiting);
+    this.#waitingParts.delete(part);
+    this.paused.delete(part);
+    part.pausedUntilMs = undefined;
+  }
+
+  #unlease(one: PartOfRun): void {
+    if (one.part.child === undefined) return;
+    this.leases.remove(one, this.needOf(one));
+    one.part.child = undefined;
+  }
+
+  toJSON(): StoredTasks {
+    return {
+      nextRun: this.nextRun,
+      works: this.#works.toJSON(),
+      runs: [...this.runs.values()],
+      triggers: this.triggers.toJSON(),
+      orders: [...this.#orders],
+    };
+  }
+
+  restore(stored: StoredTasks | undefined): void {
+    for (const all of [this.runs, this.#waitingParts, this.paused]) all.clear();
+    for (const all of [this.leases, this.waiting, this.unplaced, this.#ended]) all.clear();
+    this.#oldestEnded = this.#ended.values();
+    this.#works.restore(stored?.works);
+    this.triggers.restore(stored?.triggers);
+    this.#lastRuns.clear();
+    this.#orders.clear();
+    for (const [queue, order] of stored?.orders ?? []) this.#orders.set(queue, order);
+    this.nextRun = stored?.nextRun ?? 1;
+    for (const run of stored?.runs ?? []) {
+      this.runs.set(run.id, run);
+      for (const [index, part] of run.parts.entries()) this.#restorePart({ run, index, part });
+      const last = this.#lastRuns.get(run.name);
+      if (run.isDeclared && (last?.number ?? 0) < run.number) this.#lastRuns.set(run.name, run);
+      if (run.endedAtMs === undefined && run.parts.length === 0) this.unplaced.add(run);
+      if (run.endedAtMs !== undefined && !run.isOfParent) this.#ended.add(run);
+    }
+  }
+
+  #restorePart(one: PartOfRun): void {
+    const { child, end, isHeld, pausedUntilMs } = one.part;
+    if (end || isHeld) return;
+    if (child !== undefined) this.leases.add(one, this.needOf(one));
+    else if (pausedUntilMs !== undefined) this.paused.set(one.part, one);
+    else this.#queue(one);
+  }
+}
+
+/** Those that may run. */
+export function attemptsOf({ attempt, child, earlier = [] }: PartRecord) {
+  return child === undefined ? earlier : [...earlier, { attempt, child }];
+}
+
+/** How many parts have begun and not ended (V5). */
+function countBegun({ parts }: TaskRun, rolling: number): number {
+  const begun = parts.filter(({ end, isHeld }) => end === undefined && !isHeld);
+  return begun.reduce((sum, { isCluster }) => sum + (isCluster ? rolling : 1), 0);
+}
+
+/** Checks V1 to V3 and V5, for simulation and tests. */
+export function assertTasks(queue: TaskQueue): void {
+  let waiting = 0;
+  for (const run of queue.runs.values()) {
+    const { rolling } = queue.workOf(run).rules;
+    assert(rolling === undefined || countBegun(run, rolling) <= rolling, `V5: ${run.id}`);
+    const open = run.parts.filter(({ end }) => end === undefined).length;
+    assert(run.open === open, `V1: ${run.id} has ${open} open parts`);
+    assert(open === 0 || run.endedAtMs === undefined, `V1: the end of ${run.id}`);
+    for (const [index, part] of run.parts.entries()) {
+      const one = { run, index, part };
+      const isLeased = part.child !== undefined;
+      const places = [part.end, part.isHeld, isLeased, queue.paused.has(part)].filter(Boolean);
+      assert(places.length <= 1, `V2: ${run.id}.${index} is in one place`);
+      if (places.length === 0) waiting += 1;
+      const leased = queue.leases.of(part.child ?? '').parts.get(attemptId(one));
+      assert(!isLeased || leased?.part === part, `V2: the lease of ${attemptId(one)}`);
+    }
+  }
+  assert(queue.waiting.size === waiting, 'V2: every part that waits is in the queue');
+}

@@ -1,0 +1,54 @@
+/** Whether the quota of its namespace lets a part of a run begin (ADR 0043). */
+import { namespaceOfId } from '../../../core/base/namespaces.ts';
+import { addUse, explainScarcity, NO_USE, useOfOne } from '../../../core/capacity/quota-use.ts';
+import type { ResourceVector } from '../../../core/model/messages/summary.ts';
+import type { Quota, QuotaUse } from '../../../core/model/quota.ts';
+import type { PartOfRun, TaskRun } from './records.ts';
+
+/** The quota of a namespace, and its present use. Null: it has no quota. */
+export type QuotaLookup = (namespace: string) => { quota: Quota; use: QuotaUse } | null;
+
+/** Null: it is a run of the parent, and counts there. */
+export function quotaNamespaceOf({ id, isOfParent }: TaskRun): string | null {
+  return isOfParent ? null : namespaceOfId(id);
+}
+
+export function useOfPart({ part }: PartOfRun, need: ResourceVector): QuotaUse {
+  const one = useOfOne('tasks', need);
+  return part.nodes === undefined ? one : addUse(NO_USE, one, part.nodes);
+}
+
+/** Null: it may begin. `planned`: the parts of its namespace that begin in the same round. */
+export function explainQuotaWait(
+  quotas: QuotaLookup,
+  one: PartOfRun,
+  need: ResourceVector,
+  planned = NO_USE,
+): string | null {
+  const namespace = quotaNamespaceOf(one.run);
+  const found = namespace === null ? null : quotas(namespace);
+  if (!found) return null;
+  const scarcity = explainScarcity(found.quota, addUse(found.use, planned), useOfPart(one, need));
+  return scarcity && `waits for the quota of ${namespace}, ${scarcity}`;
+}
+
+/** The parts that one round leases. */
+export class PlannedUse {
+  readonly #quotas: QuotaLookup;
+  readonly #byNamespace = new Map<string | null, QuotaUse>();
+
+  constructor(quotas: QuotaLookup) {
+    this.#quotas = quotas;
+  }
+
+  allows(one: PartOfRun, need: ResourceVector): boolean {
+    const planned = this.#byNamespace.get(quotaNamespaceOf(one.run));
+    return explainQuotaWait(this.#quotas, one, need, planned) === null;
+  }
+
+  add(one: PartOfRun, need: ResourceVector): void {
+    const namespace = quotaNamespaceOf(one.run);
+    const before = this.#byNamespace.get(namespace) ?? NO_USE;
+    this.#byNamespace.set(namespace, addUse(before, useOfPart(one, need)));
+  }
+}

@@ -1,0 +1,133 @@
+/**
+ * Tasks: work that ends (ADR 0029). A task consists of a program, which is described as that of a
+ * service, and of rules: where it runs, how often it is tried, and for how long.
+ */
+
+import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { tolerant } from '../../../core/model/compatibility.ts';
+import { fullNameSchema } from '../../../core/model/names.ts';
+import { checkMountPoints } from '../../../core/model/spec/container.ts';
+import { checkAbilities } from '../../../core/model/spec/runtime-abilities.ts';
+import { VARIABLE_PATTERN } from '../../../core/model/spec/secrets.ts';
+import { runtimeError, serviceSpecSchema } from '../../../core/model/spec/service.ts';
+import { checkModule } from '../../../core/model/spec/wasm.ts';
+import { type TaskWork, taskRulesSchema } from './task-messages.ts';
+
+export const TASK_STATES = [
+  'QUEUED',
+  'RUNNING',
+  'SUCCEEDED',
+  'FAILED',
+  'TIMED_OUT',
+  'CANCELLED',
+] as const;
+export type TaskState = (typeof TASK_STATES)[number];
+/** A run in one of the other states has ended. */
+export type EndState = Exclude<TaskState, 'QUEUED' | 'RUNNING'>;
+
+/** These fields belong to programs that do not end. */
+const OF_SERVICES = {
+  replicas: true,
+  ports: true,
+  uses: true,
+  sharedWith: true,
+  placement: true,
+  disconnect: true,
+  update: true,
+  restart: true,
+  volumes: true,
+  health: true,
+  selfOrganising: true,
+} as const;
+const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSchema.def.options;
+
+export const taskSpecSchema = z.discriminatedUnion(
+  'runtime',
+  [
+    z.extend(z.omit(processSpec, OF_SERVICES), taskRulesSchema.shape),
+    z.extend(z.omit(scriptSpec, OF_SERVICES), taskRulesSchema.shape),
+    z.extend(z.omit(containerSpec, OF_SERVICES), taskRulesSchema.shape),
+    z.extend(z.omit(vmSpec, OF_SERVICES), taskRulesSchema.shape),
+    z.extend(z.omit(wasmSpec, OF_SERVICES), taskRulesSchema.shape),
+  ],
+  runtimeError,
+);
+export type TaskSpec = z.output<typeof taskSpecSchema>;
+
+const scheduleSchema = z.strictObject({
+  /** When it starts, as in crontab(5): `0 3 * * *` is every night at three. */
+  cron: boundedString(128).check(z.minLength(1)),
+  /** Such as `Europe/Rome`. */
+  timeZone: z._default(boundedString(64).check(z.minLength(1)), 'UTC'),
+  /** If its last run has not ended. */
+  overlap: z._default(z.enum(['skip', 'queue', 'replace']), 'skip'),
+});
+export type TaskSchedule = z.output<typeof scheduleSchema>;
+
+const starts = {
+  /**
+   * Environment variables that a request for a run can set, with their defaults. Null: the request
+   * must set it.
+   */
+  parameters: z._default(
+    z
+      .record(
+        z.string().check(z.regex(VARIABLE_PATTERN)),
+        z.nullable(boundedString(limits.envValueBytes)),
+      )
+      .check(z.refine((all) => Object.keys(all).length <= limits.envEntries)),
+    {},
+  ),
+  /** It runs each time when all of these tasks have succeeded. */
+  after: z._default(z.array(fullNameSchema).check(maxItems(limits.taskTriggers)), []),
+  schedule: z.optional(scheduleSchema),
+};
+
+/** The spec of a `kind: Task`. */
+export const declaredTaskSchema = z.discriminatedUnion(
+  'runtime',
+  [
+    z.extend(taskSpecSchema.def.options[0], starts),
+    z.extend(taskSpecSchema.def.options[1], starts),
+    z.extend(taskSpecSchema.def.options[2], starts),
+    z.extend(taskSpecSchema.def.options[3], starts),
+    z.extend(taskSpecSchema.def.options[4], starts),
+  ],
+  runtimeError,
+);
+export type DeclaredTask = z.output<typeof declaredTaskSchema>;
+
+export function workOf(spec: TaskSpec | DeclaredTask): TaskWork {
+  const { program, rules } = partsOf(spec);
+  // A stored task may predate a rule for manifests.
+  return {
+    program: tolerant(serviceSpecSchema).parse(program),
+    rules: tolerant(taskRulesSchema).parse(rules),
+  };
+}
+
+/** Applies the rules between the fields of a program, so that `workOf` cannot throw later. */
+export function checkProgram(context: z.core.ParsePayload<TaskSpec | DeclaredTask>): void {
+  if (context.issues.length > 0) return;
+  const { data, error } = serviceSpecSchema.safeParse(partsOf(context.value).program);
+  const { inputs, outputs } = context.value;
+  if (data) {
+    const spec = { ...data, inputs, outputs };
+    context.issues.push(...checkAbilities(spec), ...checkModule(spec), ...checkMountPoints(spec));
+  }
+  for (const { message, path } of error?.issues ?? [])
+    context.issues.push({ code: 'custom', input: context.value, message, path });
+}
+
+function partsOf(spec: TaskSpec | DeclaredTask): { program: unknown; rules: unknown } {
+  const written: Record<string, unknown> = { ...spec };
+  for (const field of Object.keys(starts)) delete written[field];
+  const given: Record<string, unknown> = {};
+  for (const rule of Object.keys(taskRulesSchema.shape)) {
+    given[rule] = written[rule];
+    delete written[rule];
+  }
+  return { program: written, rules: given };
+}

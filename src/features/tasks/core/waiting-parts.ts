@@ -1,0 +1,112 @@
+/**
+ * The parts that wait for a child, best first. Parts with the same namespace and demand are in one
+ * heap: if the first of them fits nowhere, or exceeds the quota, so do the others.
+ */
+
+import { Heap, type HeapItem } from '../../../core/base/collections/heap.ts';
+import { requirementOf } from '../../../core/capacity/vectors.ts';
+import { type Feature, featuresFor } from '../../../core/model/features.ts';
+import type { ResourceVector } from '../../../core/model/messages/summary.ts';
+import { parseSelector, type Selector } from '../../../core/model/selector.ts';
+import type { RuntimeName } from '../../../core/model/spec/service.ts';
+import type { PartOfRun, PartRecord } from './records.ts';
+import type { TaskWork } from './task-messages.ts';
+import { quotaNamespaceOf } from './task-quotas.ts';
+
+/** What a part needs from a child. Parts with the same `key` need the same. */
+export interface TaskDemand {
+  readonly key: string;
+  readonly need: ResourceVector;
+  readonly runtime: RuntimeName;
+  readonly select: Selector;
+  readonly features: readonly Feature[];
+  readonly place?: string | undefined;
+  /** Children that have refused it. */
+  readonly refusedBy?: readonly string[] | undefined;
+}
+
+export interface WaitingPart extends PartOfRun, HeapItem {
+  readonly demand: TaskDemand;
+  /** Lower ranks come first. */
+  readonly rank: number;
+}
+
+const demands = new WeakMap<TaskWork, TaskDemand>();
+
+export function demandOf(
+  work: TaskWork,
+  { place, refusals }: Pick<PartRecord, 'place' | 'refusals'>,
+): TaskDemand {
+  const demand = demandOfWork(work);
+  if (place === undefined && refusals === undefined) return demand;
+  const refusedBy = refusals && Object.keys(refusals).sort();
+  const key = JSON.stringify([place, refusedBy, demand.key]);
+  return { ...demand, place, refusedBy, key };
+}
+
+function demandOfWork(work: TaskWork): TaskDemand {
+  const known = demands.get(work);
+  if (known) return known;
+  const { program, rules } = work;
+  // It was checked when the task was submitted.
+  const select = parseSelector(rules.select ?? '');
+  const demand = {
+    need: requirementOf(program),
+    runtime: program.runtime,
+    select: select.ok ? select.value : [],
+    features: ['tasks' as const, ...featuresFor(program)],
+  };
+  const found = { ...demand, key: JSON.stringify([demand, rules.select]) };
+  demands.set(work, found);
+  return found;
+}
+
+export class WaitingParts {
+  /** By namespace and demand. */
+  readonly #heaps = new Map<string | null, Map<string, Heap<WaitingPart>>>();
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  *heaps(): Iterable<Heap<WaitingPart>> {
+    for (const byDemand of this.#heaps.values()) yield* byDemand.values();
+  }
+
+  countIn(namespace: string): number {
+    const heaps = [...(this.#heaps.get(namespace)?.values() ?? [])];
+    return heaps.reduce((sum, { size }) => sum + size, 0);
+  }
+
+  clear(): void {
+    this.#heaps.clear();
+    this.#size = 0;
+  }
+
+  add(part: WaitingPart): void {
+    this.#size += 1;
+    const namespace = quotaNamespaceOf(part.run);
+    const byDemand = this.#heaps.get(namespace) ?? new Map<string, Heap<WaitingPart>>();
+    this.#heaps.set(namespace, byDemand);
+    const heap = byDemand.get(part.demand.key);
+    if (heap) heap.push(part);
+    else byDemand.set(part.demand.key, new Heap([part], comesBefore));
+  }
+
+  remove(part: WaitingPart): void {
+    const namespace = quotaNamespaceOf(part.run);
+    const byDemand = this.#heaps.get(namespace);
+    const heap = byDemand?.get(part.demand.key);
+    if (!byDemand || !heap) return;
+    this.#size -= 1;
+    heap.remove(part);
+    if (heap.size === 0) byDemand.delete(part.demand.key);
+    if (byDemand.size === 0) this.#heaps.delete(namespace);
+  }
+}
+
+export function comesBefore(a: WaitingPart, b: WaitingPart): boolean {
+  if (a.rank !== b.rank) return a.rank < b.rank;
+  return a.run === b.run ? a.index < b.index : a.run.number < b.run.number;
+}

@@ -1,0 +1,82 @@
+/** What runs execute. Runs with the same work share one record, also in snapshots and messages. */
+import { must } from '../../../core/base/assert.ts';
+import { readPlainSpec, SPEC_FORMAT, writeSpec } from '../../../core/model/spec/stored-spec.ts';
+import type { TaskWork } from './task-messages.ts';
+
+export interface WorkRecord extends TaskWork {
+  readonly number: number;
+  /** How many runs have it. Without any, it is deleted. */
+  runs: number;
+}
+
+export interface StoredWorks {
+  readonly next: number;
+  /** Of the specs. */
+  readonly format: number;
+  readonly works: readonly (Omit<WorkRecord, 'program'> & { readonly program: unknown })[];
+}
+
+export class Works {
+  readonly #works = new Map<number, WorkRecord>();
+  readonly #numbers = new Map<string, number>();
+  #next = 1;
+
+  get(number: number): WorkRecord {
+    return must(this.#works.get(number), `work ${number}`);
+  }
+
+  all(): Iterable<WorkRecord> {
+    return this.#works.values();
+  }
+
+  /** One more run has this work. */
+  keep(work: TaskWork): WorkRecord {
+    const text = textOf(work);
+    const known = this.#works.get(this.#numbers.get(text) ?? 0);
+    if (known) {
+      known.runs += 1;
+      return known;
+    }
+    const { program, rules } = work;
+    const record = { number: this.#next++, program, rules, runs: 1 };
+    this.#works.set(record.number, record);
+    this.#numbers.set(text, record.number);
+    return record;
+  }
+
+  /** One run less has it. */
+  release(number: number): void {
+    const work = this.get(number);
+    work.runs -= 1;
+    if (work.runs > 0) return;
+    this.#works.delete(number);
+    this.#numbers.delete(textOf(work));
+  }
+
+  toJSON(): StoredWorks {
+    const works = [...this.#works.values()].map((work) => ({
+      ...work,
+      program: writeSpec(work.program),
+    }));
+    return { next: this.#next, format: SPEC_FORMAT, works };
+  }
+
+  restore(stored: StoredWorks | undefined): void {
+    this.#works.clear();
+    this.#numbers.clear();
+    this.#next = stored?.next ?? 1;
+    for (const { number, program, rules, runs } of stored?.works ?? []) {
+      const work = { number, program: readPlainSpec(program, stored?.format), rules, runs };
+      this.#works.set(number, work);
+      this.#numbers.set(textOf(work), number);
+    }
+  }
+}
+
+const texts = new WeakMap<TaskWork, string>();
+
+function textOf(work: TaskWork): string {
+  const text = texts.get(work) ?? JSON.stringify([writeSpec(work.program), work.rules]);
+  texts.set(work, text);
+  return text;
+}

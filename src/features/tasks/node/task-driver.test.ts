@@ -1,0 +1,120 @@
+import { expect, test } from 'vitest';
+import { noObjects } from '../../../adapters/memory/objects.ts';
+import { noSecrets } from '../../../adapters/memory/secrets.ts';
+import { systemClock } from '../../../adapters/system-clock/clock.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { testRuntime } from '../../../drivers/testing.ts';
+import { silentLogger } from '../../../ports/logger.ts';
+import type { FoundInstance, Runtime, RuntimeListener } from '../../../ports/runtime.ts';
+import { taskSpecSchema, workOf } from '../core/task.ts';
+import type { TaskReport } from '../core/task-messages.ts';
+import { TaskDriver } from './task-driver.ts';
+
+const ID = 'a.0.1';
+const used = [{ name: 'db', onChange: 'restart', isImageLogin: false, digest: 'd' } as const];
+const sealed = { used, texts: [JSON.stringify([{ PASSWORD: 'tiger' }])] };
+const blob = { name: 'model', path: 'm', sha256: 'ab'.repeat(32), bytes: 1, folder: false };
+const file = { sha256: 'cd'.repeat(32), bytes: 3 };
+
+/** The driver of one process. `reported` resolves when the task has a result. */
+function driverOf(runtime: Partial<Runtime>, secretFiles: Partial<typeof noSecrets.files> = {}) {
+  let done: (report: TaskReport) => void = () => undefined;
+  const reported = new Promise<TaskReport>((resolve) => {
+    done = resolve;
+  });
+  const driver = new TaskDriver({
+    ...{ clock: systemClock, logger: silentLogger, runtimes: [testRuntime(runtime)] },
+    objects: noObjects,
+    secrets: { ...noSecrets, files: { ...noSecrets.files, ...secretFiles } },
+    host: {
+      node: { name: 'n1', labels: {} },
+      artifacts: {
+        place: async () => undefined,
+        keep: async (read) => {
+          for await (const _ of read());
+          return file;
+        },
+        fetch: () => Promise.reject(new Error('no object is read in this test')),
+      },
+      devices: { claim: async () => undefined, release: async () => {}, variablesOf: () => ({}) },
+      free: () => ({ cpuMilli: 1_000, memoryBytes: 2 ** 30, diskBytes: 2 ** 30 }),
+      instanceTenants: () => null,
+      changed: ({ reports }) => {
+        const report = reports.get(ID);
+        if (report?.outcome !== undefined) done(report);
+      },
+      failed: (error) => {
+        throw error;
+      },
+    },
+  });
+  return { driver, reported };
+}
+
+/** Starts a task, and returns what the runtime lists after a restart. */
+async function startTask(): Promise<FoundInstance> {
+  const outputs = [{ path: 'o', object: 'o' }];
+  const spec = taskSpecSchema.parse({ runtime: 'process', command: ['x'], outputs });
+  const { program, rules } = workOf(spec);
+  const work = { number: 1, program: { ...program, sealed, blobs: [blob] }, rules };
+  const note = await new Promise<string | undefined>((resolve) => {
+    const start: Runtime['start'] = async (request) => {
+      resolve(request.note);
+      return [];
+    };
+    const { driver } = driverOf({ start });
+    const orders = { start: [{ id: ID, name: 'a', work: 1 }], stop: [], recorded: [] };
+    void driver.start().then(() => driver.received({ works: [work], ...orders }));
+  });
+  return { id: ID, running: true, exitCode: null, endpoints: [], note };
+}
+
+test('a task that runs across a restart keeps its secrets and its artifacts', async () => {
+  const found = await startTask();
+  let listener: RuntimeListener = { exited: () => undefined };
+  const { driver, reported } = driverOf({
+    list: async () => [found],
+    open: async (newListener) => {
+      listener = newListener;
+    },
+    logs: async function* () {
+      yield Buffer.from('no login at db:tiger@host\n');
+    },
+  });
+  await driver.start();
+  expect([...driver.assignments].map(({ spec }) => spec.blobs)).toEqual([[blob]]);
+  listener.exited(ID, { exitCode: 1, reason: 'exited with code 1' });
+  expect(await reported).toMatchObject({ output: 'no login at db:***@host\n' });
+});
+
+test('a node does not wait for the output files of tasks that have ended meanwhile', async () => {
+  const found = { ...(await startTask()), running: false, exitCode: 0 };
+  let arrive = () => {};
+  const arrival = new Promise<void>((resolve) => {
+    arrive = resolve;
+  });
+  const { driver, reported } = driverOf({
+    list: async () => [found],
+    readFile: async function* () {
+      await arrival;
+      yield Buffer.from('sum');
+    },
+  });
+  await driver.start();
+  arrive();
+  expect(await reported).toMatchObject({ outcome: 'succeeded', outputs: [file] });
+});
+
+test('a failed start leaves no secret files', async () => {
+  const removed: string[] = [];
+  const { driver, reported } = driverOf(
+    { start: () => Promise.reject(new CodedError('runtime_failed', 'no memory')) },
+    { remove: (id) => void removed.push(id) },
+  );
+  await driver.start();
+  const { program, rules } = workOf(taskSpecSchema.parse({ runtime: 'process', command: ['x'] }));
+  const works = [{ number: 1, program, rules }];
+  driver.received({ works, start: [{ id: ID, name: 'a', work: 1 }], stop: [], recorded: [] });
+  expect(await reported).toMatchObject({ outcome: 'failed' });
+  expect(removed).toEqual([ID]);
+});

@@ -1,0 +1,388 @@
+/**
+ * Runs the tasks of a node: gives its core one input at a time, and carries out its effects through
+ * runtimes that only tasks use.
+ */
+
+import { InputQueue } from '../../../async/input-queue.ts';
+import { must, unreachable } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { ZERO } from '../../../core/capacity/vectors.ts';
+import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
+import type { DiskVerdict } from '../../../core/model/messages/disk-use.ts';
+import type { FileBlob } from '../../../core/model/spec/artifact.ts';
+import type { RuntimeName } from '../../../core/model/spec/service.ts';
+import type { PlaceValues } from '../../../core/model/spec/templates.ts';
+import {
+  assignmentCompleter,
+  type CompleteAssignment,
+} from '../../../drivers/agent/complete-assignment.ts';
+import { NODE_UNABLE } from '../../../drivers/agent/instance-runner.ts';
+import type { NodeDevices } from '../../../drivers/agent/node-devices.ts';
+import { OutputReader } from '../../../drivers/agent/output-reader.ts';
+import { closeAll } from '../../../drivers/close-all.ts';
+import { logDefect } from '../../../drivers/log-defect.ts';
+import { Retries } from '../../../drivers/retries.ts';
+import {
+  SecretOpener,
+  type SecretOpenerComponents,
+} from '../../../drivers/secrets/secret-opener.ts';
+import { WakeTimer } from '../../../drivers/wake-timer.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import type { LogQuery, Runtime, RuntimeExit } from '../../../ports/runtime.ts';
+import type { ArtifactLoader, ArtifactUser } from '../../artifacts/node/artifact-loader.ts';
+import { type ObjectSocketSupport, ObjectSockets } from '../../artifacts/node/object-sockets.ts';
+import {
+  type FoundTask,
+  type NodeTaskEffect,
+  type NodeTaskInput,
+  NodeTasks,
+  type NodeTasksInit,
+  type TaskExit,
+} from '../core/node-tasks.ts';
+import type { TaskOrders } from '../core/task-messages.ts';
+import { type KnownTask, readNote, writeNote } from './task-notes.ts';
+import { type TaskListener, TaskReporter } from './task-reporter.ts';
+
+/** What the agent of the node offers. */
+export interface TaskHost extends Omit<NodeTasksInit, 'outputsKept'>, TaskListener {
+  /** For the templates of tasks. */
+  readonly node: PlaceValues;
+  readonly artifacts: Pick<ArtifactLoader, 'place' | 'keep' | 'fetch'>;
+  readonly devices: Pick<NodeDevices, 'claim' | 'release' | 'variablesOf'>;
+  failed(error: Error): void;
+}
+
+export interface TaskDriverComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Their instances are tasks. This driver opens and closes them. */
+  readonly runtimes: readonly Runtime[];
+  readonly secrets: SecretOpenerComponents;
+  readonly objects: ObjectSocketSupport;
+  readonly host: TaskHost;
+}
+
+/** It has succeeded while the node was off, and its output files are not stored yet. */
+interface UnreadTask {
+  readonly id: string;
+  readonly runtime: Runtime;
+  readonly exit: Omit<TaskExit, 'output'>;
+}
+
+/** A start that fails with one of these may succeed on another node. */
+const OF_NODES: readonly ErrorCode[] = [
+  ...NODE_UNABLE,
+  'artifact_unavailable',
+  'data_dir_read_only',
+  'disk_full',
+];
+const WAS_OFF = 'the node was off';
+
+export class TaskDriver {
+  readonly #components: TaskDriverComponents;
+  readonly #runtimes: ReadonlyMap<RuntimeName, Runtime>;
+  readonly #core: NodeTasks;
+  readonly #complete: CompleteAssignment;
+  readonly #secrets: SecretOpener;
+  readonly #objects: ObjectSockets;
+  readonly #output: OutputReader;
+  readonly #retries: Retries;
+  /** Aborts when the task has ended. */
+  readonly #active = new Map<string, AbortController>();
+  /** Starts that have not ended, by task. One can take long, because artifacts are fetched. */
+  readonly #starts = new Map<string, Promise<NodeTaskInput>>();
+  readonly #known = new Map<string, KnownTask>();
+  readonly #inputs = new InputQueue<NodeTaskInput>((input) => {
+    for (const effect of this.#core.step(this.#components.clock.elapsedMs(), input))
+      this.#perform(effect);
+  });
+  readonly #timer: WakeTimer;
+  readonly #reporter: TaskReporter;
+  #isClosed = false;
+
+  constructor(components: TaskDriverComponents) {
+    const { clock, host, logger, runtimes, secrets } = components;
+    this.#components = components;
+    this.#runtimes = new Map(runtimes.map((runtime) => [runtime.name, runtime]));
+    this.#core = new NodeTasks({ ...host, outputsKept: limits.taskOutputs });
+    this.#secrets = new SecretOpener(secrets);
+    this.#complete = assignmentCompleter(host.node, this.#secrets, (task) =>
+      host.devices.variablesOf(task),
+    );
+    this.#objects = new ObjectSockets(components.objects, host.artifacts);
+    this.#reporter = new TaskReporter({ clock, core: this.#core, host });
+    this.#retries = new Retries({ clock, logger });
+    this.#output = new OutputReader(clock, (id) => {
+      const task = this.#known.get(id);
+      return task ? this.#secrets.valuesOf([task]) : null;
+    });
+    const dueMs = (): number | null => {
+      const wakeMs = this.#core.nextWakeMs();
+      return wakeMs === Number.POSITIVE_INFINITY ? null : wakeMs;
+    };
+    this.#timer = new WakeTimer(clock, dueMs, () => this.#take({ type: 'timePassed' }));
+  }
+
+  /**
+   * Finds the tasks from before a restart. It does not wait for their output files, which can be
+   * large: until then, they count as running.
+   */
+  async start(): Promise<void> {
+    const found: FoundTask[] = [];
+    const unread: UnreadTask[] = [];
+    let restored = (): void => {};
+    const isRestored = new Promise<void>((resolve) => {
+      restored = resolve;
+    });
+    for (const runtime of this.#runtimes.values()) {
+      // A task may end before the core knows it.
+      const exited = (id: string, exit: RuntimeExit): void =>
+        this.#handleOutcome(isRestored.then(() => this.#ended(runtime, id, exit)));
+      await runtime.open({ exited });
+      found.push(...(await this.#find(runtime, unread)));
+    }
+    this.#secrets.keepFilesOf(found.map(({ id }) => id));
+    await this.#objects.restore(
+      found.flatMap(({ id, isRunning }) => (isRunning ? { id, ...this.#known.get(id) } : [])),
+    );
+    this.#take({ type: 'restored', found });
+    restored();
+    this.#readFiles(unread).catch((error) => this.#failed(error));
+  }
+
+  has(id: string): boolean {
+    return this.#known.has(id);
+  }
+
+  isRunning(id: string): boolean {
+    return this.#active.has(id);
+  }
+
+  /** Of all tasks whose files are there. */
+  get assignments(): Iterable<ArtifactUser> {
+    return this.#known.values();
+  }
+
+  /** The output files that the parent has not recorded. */
+  get outputs(): Iterable<FileBlob> {
+    return [...this.#core.reports.values()].flatMap(({ outputs }) => outputs ?? []);
+  }
+
+  received(orders: TaskOrders): void {
+    this.#take({ type: 'ordersReceived', orders });
+  }
+
+  diskFull(): void {
+    this.#take({ type: 'diskFull' });
+  }
+
+  get running() {
+    return [...this.#core.active].map(([id, { note, runtime }]) => ({
+      id,
+      declaredBytes: note.need.diskBytes,
+      runtime: this.#runtime(runtime),
+    }));
+  }
+
+  diskChecked(verdict: DiskVerdict): void {
+    this.#take({ type: 'diskChecked', verdict });
+  }
+
+  /** Services may have freed room. */
+  roomChanged(): void {
+    if (this.#core.isAnyWaiting) this.#take({ type: 'timePassed' });
+  }
+
+  /** The output of a task. Null: the node does not have it. */
+  logs(id: string, query: LogQuery): AsyncIterable<Uint8Array> | null {
+    const output = this.#core.outputOf(id);
+    if (output === undefined) return null;
+    return this.#logsOnceStarted(this.#runtime(output.runtime), output.id, query);
+  }
+
+  async *#logsOnceStarted(runtime: Runtime, id: string, query: LogQuery) {
+    await this.#starts.get(id);
+    const ended = this.#active.get(id)?.signal ?? AbortSignal.abort();
+    yield* runtime.logs(id, { ...query, ended });
+  }
+
+  /** The tasks run on. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#timer.cancel();
+    this.#reporter.cancel();
+    this.#retries.close();
+    this.#objects.close();
+    await closeAll([...this.#runtimes.values()].map((runtime) => () => runtime.close()));
+  }
+
+  #runtime(name: RuntimeName): Runtime {
+    return must(this.#runtimes.get(name), `runtime ${name}`);
+  }
+
+  #take(input: NodeTaskInput): void {
+    if (this.#isClosed || !this.#inputs.take(input)) return;
+    this.#timer.set();
+    this.#reporter.changed(this.#active.size > 0);
+  }
+
+  /** A runtime that does not answer has no tasks, as far as this node knows. */
+  async #find(runtime: Runtime, unread: UnreadTask[]): Promise<FoundTask[]> {
+    const found: FoundTask[] = [];
+    const listed = await runtime.list().catch(() => []);
+    for (const { exitCode, id, note: text, running: isRunning } of listed) {
+      if (text === undefined) continue;
+      const { spec, ...note } = readNote(this.#components.clock, text);
+      if (spec) this.#known.set(id, { spec });
+      const exit = {
+        exitCode,
+        reason: exitCode === null ? WAS_OFF : `exited with code ${exitCode}`,
+      };
+      const task = { id, runtime: runtime.name, ...exit };
+      if (isRunning) {
+        this.#active.set(id, new AbortController());
+        found.push({ ...task, isRunning, note, output: '' });
+      } else if (exitCode === 0 && note.outputs !== undefined) {
+        unread.push({ id, runtime, exit });
+        // It takes no room, and cannot be late any more.
+        const ended = { ...note, need: ZERO, timeoutMs: undefined };
+        found.push({ ...task, isRunning: true, note: ended, output: '' });
+      } else found.push({ ...task, isRunning, note, output: await this.#readEnd(runtime, id) });
+    }
+    return found;
+  }
+
+  /** The parent stops those whose results it has recorded. Their files are not read again. */
+  async #readFiles(unread: readonly UnreadTask[]): Promise<void> {
+    for (const { exit, id, runtime } of unread) {
+      if (this.#isClosed) return;
+      if (this.#core.reports.has(id)) this.#take(await this.#ended(runtime, id, exit));
+    }
+  }
+
+  #perform(effect: NodeTaskEffect): void {
+    switch (effect.type) {
+      case 'startTask':
+        this.#handleOutcome(this.#noteStart(effect));
+        return;
+      case 'stopTask':
+        this.#handleOutcome(this.#stop(effect));
+        return;
+      case 'removeTask':
+        this.#remove(effect).catch((error) => this.#failed(error));
+        return;
+      default:
+        unreachable(effect);
+    }
+  }
+
+  #noteStart(effect: Extract<NodeTaskEffect, { type: 'startTask' }>): Promise<NodeTaskInput> {
+    const { id } = effect.assignment;
+    const start = this.#start(effect).finally(() => this.#starts.delete(id));
+    this.#starts.set(id, start);
+    return start;
+  }
+
+  async #start({
+    assignment: declared,
+    note,
+  }: Extract<NodeTaskEffect, { type: 'startTask' }>): Promise<NodeTaskInput> {
+    const { id } = declared;
+    this.#known.set(id, declared);
+    try {
+      const artifacts = await this.#components.host.artifacts.place(declared);
+      const devices = await this.#components.host.devices.claim(declared);
+      const request = {
+        ...this.#complete(declared),
+        artifacts,
+        devices,
+        hostPorts: {},
+        address: '',
+      };
+      const runtime = this.#runtime(declared.spec.runtime);
+      this.#active.set(id, new AbortController());
+      const prepared = await this.#objects.prepare(request);
+      await runtime.start({ ...prepared, note: writeNote(this.#components.clock, note, declared) });
+      return { type: 'started', id };
+    } catch (error) {
+      this.#active.delete(id);
+      this.#known.delete(id);
+      this.#secrets.removeFiles(id);
+      this.#objects.remove(id);
+      await this.#components.host.devices.release((user) => user === id);
+      const isCoded = error instanceof CodedError;
+      if (!isCoded) logDefect(this.#components.logger, error, `start of ${id}`);
+      const reason = error instanceof Error ? error.message : String(error);
+      const isNodeUnable = isCoded && OF_NODES.includes(error.code);
+      return { type: 'startFailed', id, reason, isNodeUnable };
+    }
+  }
+
+  async #stop({
+    graceMs,
+    id,
+    runtime: name,
+  }: Extract<NodeTaskEffect, { type: 'stopTask' }>): Promise<NodeTaskInput> {
+    const runtime = this.#runtime(name);
+    await this.#retries.untilDone(`stopping ${id}`, () => runtime.stop(id, graceMs));
+    return this.#ended(runtime, id, { exitCode: null, reason: 'stopped' });
+  }
+
+  async #remove({ id, runtime }: Extract<NodeTaskEffect, { type: 'removeTask' }>): Promise<void> {
+    await this.#retries.untilDone(`removing ${id}`, () => this.#runtime(runtime).remove(id));
+    this.#secrets.removeFiles(id);
+    this.#known.delete(id);
+  }
+
+  async #ended(
+    runtime: Runtime,
+    id: string,
+    exit: Omit<TaskExit, 'output'>,
+  ): Promise<NodeTaskInput> {
+    this.#active.get(id)?.abort();
+    this.#active.delete(id);
+    this.#objects.remove(id);
+    this.#take({ type: 'exited', id });
+    await this.#components.host.devices.release((user) => user === id);
+    const paths = this.#core.outputsOf(id);
+    return { type: 'ended', id, exit: await this.#withFiles(runtime, id, exit, paths) };
+  }
+
+  /** With the end of its output, and with its output files if it has succeeded. */
+  async #withFiles(
+    runtime: Runtime,
+    id: string,
+    exit: Omit<TaskExit, 'output'>,
+    paths: readonly string[] | undefined,
+  ): Promise<TaskExit> {
+    const output = await this.#readEnd(runtime, id);
+    if (exit.exitCode !== 0 || paths === undefined) return { ...exit, output };
+    const outputs: FileBlob[] = [];
+    for (const path of paths) {
+      try {
+        outputs.push(await this.#components.host.artifacts.keep(() => runtime.readFile(id, path)));
+      } catch (error) {
+        if (!(error instanceof CodedError)) throw error;
+        return {
+          ...exit,
+          output,
+          reason: `output file ${path} could not be stored: ${error.message}`,
+        };
+      }
+    }
+    return { ...exit, output, outputs };
+  }
+
+  async #readEnd(runtime: Runtime, id: string): Promise<string> {
+    return this.#output.endOf(id, await this.#output.read(runtime, id));
+  }
+
+  #handleOutcome(outcome: Promise<NodeTaskInput>): void {
+    outcome.then((input) => this.#take(input)).catch((error) => this.#failed(error));
+  }
+
+  #failed(error: Error): void {
+    if (!this.#isClosed) this.#components.host.failed(error);
+  }
+}

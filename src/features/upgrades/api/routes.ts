@@ -1,0 +1,75 @@
+/** Upgrades of tendril on the nodes and the replicas of this orchestrator (ADR 0035). */
+
+import type { Api, ReplicaGroup, RouteContext, UpgradeRouter } from '../../../api/context.ts';
+import { authenticatedPeer } from '../../../api/membership.ts';
+import { emptySchema, nameParamsSchema } from '../../../api/schemas.ts';
+import { senderOf } from '../../../api/sender.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { ReplicaPeer } from '../../../core/model/views/replicas.ts';
+import { upgradeOrderSchema, upgradeReportSchema } from '../core/schema.ts';
+
+const tags = ['upgrades'];
+
+export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRouter): void {
+  const { replicas } = context;
+  const exchange = { tags, body: upgradeOrderSchema, response: { 200: upgradeReportSchema } };
+
+  api.post(
+    '/v1/upgrades/:name',
+    {
+      schema: {
+        operationId: 'upgradeNode',
+        summary: 'Passes one step of an upgrade to a node or a replica, and returns its report',
+        description: 'Send the package as a blob first. Each step can be repeated.',
+        params: nameParamsSchema,
+        ...exchange,
+      },
+      config: { permission: 'system.write', errors: ['not_found', 'conflict', 'unreachable'] },
+    },
+    (request) => router.send(request.params.name, request.body, senderOf(context, request)),
+  );
+
+  api.put(
+    '/v1/restarts/:name',
+    {
+      schema: {
+        operationId: 'expectRestart',
+        summary: `Keeps the instances of a node or a cluster in place for ${limits.restartLeaseMs / 1000} s, even if it is silent`,
+        tags,
+        params: nameParamsSchema,
+        response: { 200: emptySchema },
+      },
+      config: { permission: 'nodes.write' },
+    },
+    ({ params }) => {
+      router.expectRestart(params.name);
+      return {};
+    },
+  );
+
+  if (!replicas) return;
+  api.post(
+    '/v1/replicas/upgrade',
+    {
+      onRequest: async (request) => checkVoter(replicas, authenticatedPeer(request, replicas)),
+      schema: {
+        operationId: 'upgradeReplica',
+        summary: 'Takes one step of an upgrade from a voter',
+        ...exchange,
+      },
+      config: {
+        access: 'certificate',
+        errors: ['certificate_refused', 'not_a_member', 'forbidden', 'conflict'],
+      },
+    },
+    ({ body }) => router.carryOut(body),
+  );
+}
+
+/** A learner has no keys of the orchestrator, and must not get them by a program of its own. */
+function checkVoter(group: ReplicaGroup, peer: ReplicaPeer): void {
+  group.checkMember(peer);
+  if (group.view().replicas.find(({ id }) => id === peer.id)?.role !== 'voter')
+    throw new CodedError('forbidden', `${peer.name} is no voter`);
+}

@@ -1,0 +1,45 @@
+/** Finds the nodes that an upgrade can reach. */
+
+import { type ClusterPath, isClusterPath } from '../../../cli/context/cluster-path.ts';
+import { isName } from '../../../core/base/ids.ts';
+import { isConnected } from '../../../core/model/child-state.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { OrchestratorTree } from '../core/schedule.ts';
+import type { UpgradeClient } from './upgrade-client.ts';
+
+/** Takes the path of a node or a cluster that cannot be reached. */
+export type PassOver = (path: ClusterPath, reason: string) => void;
+
+export async function survey(
+  client: Pick<UpgradeClient, 'members'>,
+  path: ClusterPath,
+  passOver: PassOver,
+): Promise<OrchestratorTree> {
+  const { clusters, nodes, replicas } = await client.members(path);
+  // The names become parts of routes. With `../`, a cluster could send the requests of an admin to
+  // any route of its parent. The limit for paths ends an endless chain of clusters.
+  const isValid = [...nodes, ...clusters, ...replicas].every(({ name }) => isName(name));
+  if (!isValid || !clusters.every(({ name }) => isClusterPath([...path, name].join('/'))))
+    throw new CodedError('unreachable', 'it lists a name that is too long or not valid');
+  const isOnline = (name: string, isThere: boolean, reason = 'it is offline'): boolean => {
+    if (!isThere) passOver([...path, name], reason);
+    return isThere;
+  };
+  const replicaNames = new Set(replicas.map(({ name }) => name));
+  const workers = nodes
+    // A free node that is in use belongs to its formed cluster.
+    .filter(({ name, state }) => !replicaNames.has(name) && state !== 'used')
+    .filter((node) => isOnline(node.name, isConnected(node)));
+  const online = replicas.filter(({ connected, name }) => isOnline(name, connected !== false));
+  const below: OrchestratorTree[] = [];
+  for (const cluster of clusters) {
+    if (!isOnline(cluster.name, isConnected(cluster), 'the whole cluster is offline')) continue;
+    try {
+      below.push(await survey(client, [...path, cluster.name], passOver));
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error;
+      passOver([...path, cluster.name], error.message);
+    }
+  }
+  return { path, workers: workers.map(({ name }) => name), replicas: online, clusters: below };
+}

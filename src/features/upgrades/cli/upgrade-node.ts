@@ -1,0 +1,88 @@
+/** Takes one node through its upgrade. `features/upgrades/core/node-upgrade.ts` decides. */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ClusterPath } from '../../../cli/context/cluster-path.ts';
+import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
+import type { FileBlob } from '../../../core/model/spec/artifact.ts';
+import {
+  NodeUpgrade,
+  type PackageFacts,
+  type UpgradeMove,
+  type UpgradeOutcome,
+} from '../core/node-upgrade.ts';
+import type { NodeToUpgrade } from '../core/schedule.ts';
+import type { UpgradeOrder, UpgradeReport } from '../core/schema.ts';
+import type { UpgradeClient } from './upgrade-client.ts';
+
+export interface SentPackage extends PackageFacts {
+  readonly file: FileBlob;
+}
+
+/** Each report costs a connection at each level, so the pause grows while nothing changes. */
+const FIRST_PAUSE_MS = 100;
+const LONGEST_PAUSE_MS = 2_000;
+/** A new leader knows nothing of the restart, and replaces instances after ten seconds. */
+const RENEWAL_MS = 2_000;
+
+const UNANSWERED: readonly ErrorCode[] = ['unreachable', 'unavailable', 'not_leading', 'no_quorum'];
+
+export async function upgradeNode(
+  client: UpgradeClient,
+  node: NodeToUpgrade,
+  sent: SentPackage,
+  onReport: (report: UpgradeReport) => void,
+): Promise<UpgradeOutcome> {
+  const upgrade = new NodeUpgrade(sent, performance.now());
+  const send = (step: UpgradeOrder['step']) =>
+    client.send(node.cluster, node.name, { step, version: sent.version, package: sent.file });
+  const ended = new AbortController();
+  let announced: Promise<void> | undefined;
+  let move: UpgradeMove = { type: 'order', step: 'report' };
+  try {
+    for (let pauseMs = FIRST_PAUSE_MS; move.type === 'order'; ) {
+      if (upgrade.isRestarting) announced ??= announceRestart(client, node, ended.signal);
+      await announced;
+      try {
+        const report = await send(move.step);
+        onReport(report);
+        move = upgrade.reported(report, performance.now());
+      } catch (error) {
+        move = moveAfter(error, upgrade);
+      }
+      const isWaiting = move.type === 'order' && move.step === 'report';
+      if (isWaiting) await delay(pauseMs);
+      pauseMs = isWaiting ? Math.min(pauseMs * 1.3, LONGEST_PAUSE_MS) : FIRST_PAUSE_MS;
+    }
+    // The orchestrator records the failure when it passes this on.
+    if (move.type === 'failed') await send('cancel').catch(() => undefined);
+    return move;
+  } finally {
+    ended.abort();
+  }
+}
+
+function moveAfter(error: unknown, upgrade: NodeUpgrade): UpgradeMove {
+  if (!(error instanceof CodedError)) throw error;
+  if (UNANSWERED.includes(error.code)) return upgrade.unanswered(error.message, performance.now());
+  if (error.code === 'not_found' && !upgrade.isRestarting)
+    return { type: 'passedOver', reason: 'its release knows no upgrades; install one by hand' };
+  return { type: 'failed', reason: error.message };
+}
+
+/**
+ * Resolves after the first notice, and repeats it until `ended`. Without a replica, its cluster may
+ * be silent at the parent.
+ */
+async function announceRestart(
+  client: UpgradeClient,
+  { cluster, isReplica, name }: NodeToUpgrade,
+  ended: AbortSignal,
+): Promise<void> {
+  const renew = async (parent: ClusterPath, child: string): Promise<void> => {
+    if (ended.aborted) return;
+    await client.expectRestart(parent, child).catch(() => undefined); // it may restart itself
+    setTimeout(() => void renew(parent, child), RENEWAL_MS).unref();
+  };
+  const clusterName = isReplica ? cluster.at(-1) : undefined;
+  if (clusterName !== undefined) await renew(cluster.slice(0, -1), clusterName);
+  await renew(cluster, name);
+}

@@ -1,0 +1,114 @@
+/**
+ * The operator's side of the upgrade of one node (ADR 0035): chooses the next order from the last
+ * report. All state is on the node, so an upgrade that was interrupted can be repeated.
+ */
+import { unreachable } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { UpgradeOrder, UpgradeReport } from './schema.ts';
+
+/** What a package contains. */
+export interface PackageFacts {
+  readonly version: string;
+  /** `linux-x64` */
+  readonly platform: string;
+}
+
+export type UpgradeOutcome =
+  | { readonly type: 'upgraded'; readonly from: string }
+  /** It had the version before. */
+  | { readonly type: 'unchanged' }
+  /** Nothing was changed on the node. */
+  | { readonly type: 'passedOver'; readonly reason: string }
+  | { readonly type: 'failed'; readonly reason: string };
+
+export type UpgradeMove =
+  | { readonly type: 'order'; readonly step: UpgradeOrder['step'] }
+  | UpgradeOutcome;
+
+/** The launcher waits for the whole trial, and then the old version has to connect again. */
+const SILENCE_MS = limits.upgradeTrialMs + 60_000;
+/** Before the first order. The last restart may have caused an election on the way to the node. */
+const FIRST_SILENCE_MS = 30_000;
+
+const ASK_AGAIN = { type: 'order', step: 'report' } as const;
+
+export class NodeUpgrade {
+  readonly #package: PackageFacts;
+  /** The furthest order so far. */
+  #stage: 'none' | 'prepare' | 'restart' = 'none';
+  #from = '';
+  readonly #startedMs: number;
+  #heardMs: number;
+
+  constructor(facts: PackageFacts, nowMs: number) {
+    this.#startedMs = nowMs;
+    this.#heardMs = nowMs;
+    this.#package = facts;
+  }
+
+  /** Whether the orchestrator should expect the node to be away. */
+  get isRestarting(): boolean {
+    return this.#stage === 'restart';
+  }
+
+  reported(report: UpgradeReport, nowMs: number): UpgradeMove {
+    if (report.phase !== 'idle' && nowMs - this.#startedMs > limits.nodeUpgradeMs) {
+      const reason = `it still reports "${report.phase}" after ${limits.nodeUpgradeMs / 60_000} minutes`;
+      return { type: 'failed', reason };
+    }
+    if (report.phase === 'starting') return this.#wait('it has not joined its group', nowMs);
+    this.#heardMs = nowMs;
+    if (report.version === this.#package.version) return this.#hasNewVersion(report);
+    if (report.platform !== this.#package.platform) {
+      const reason = `it is ${report.platform}, the package is for ${this.#package.platform}`;
+      return { type: 'passedOver', reason };
+    }
+    this.#from = report.version;
+    return this.#hasOldVersion(report);
+  }
+
+  /** The node, or an orchestrator on the way, cannot be reached. */
+  unanswered(problem: string, nowMs: number): UpgradeMove {
+    if (this.#stage !== 'none') return this.#wait(problem, nowMs);
+    const isOffline = nowMs - this.#heardMs >= FIRST_SILENCE_MS;
+    return isOffline ? { type: 'passedOver', reason: problem } : ASK_AGAIN;
+  }
+
+  #wait(problem: string, nowMs: number): UpgradeMove {
+    if (nowMs - this.#heardMs < SILENCE_MS) return ASK_AGAIN;
+    return { type: 'failed', reason: `no report for ${SILENCE_MS / 1000} s: ${problem}` };
+  }
+
+  #hasNewVersion({ phase }: UpgradeReport): UpgradeMove {
+    if (phase !== 'trial' && phase !== 'restarting')
+      return this.#stage === 'none'
+        ? { type: 'unchanged' }
+        : { type: 'upgraded', from: this.#from };
+    this.#stage = 'restart';
+    return phase === 'trial' ? { type: 'order', step: 'confirm' } : ASK_AGAIN;
+  }
+
+  #hasOldVersion({ phase, problem, version }: UpgradeReport): UpgradeMove {
+    if (phase === 'restarting' || phase === 'starting') return ASK_AGAIN;
+    if (this.#stage === 'none') {
+      this.#stage = 'prepare';
+      return { type: 'order', step: 'prepare' };
+    }
+    switch (phase) {
+      case 'preparing':
+        return ASK_AGAIN;
+      case 'prepared':
+        this.#stage = 'restart';
+        return { type: 'order', step: 'restart' };
+      case 'failed':
+        return { type: 'failed', reason: problem };
+      case 'trial':
+        return { type: 'failed', reason: `another upgrade has started ${version} there` };
+      case 'idle':
+        if (this.#stage === 'prepare') return { type: 'order', step: 'prepare' };
+        return { type: 'failed', reason: `it was stopped during the trial, and runs ${version}` };
+      default:
+        return unreachable(phase);
+    }
+  }
+}

@@ -1,0 +1,38 @@
+/** What an operator tells a node during an upgrade, and what the node answers (ADR 0035). */
+import * as z from 'zod/mini';
+import { boundedString } from '../../../core/base/length-checks.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { VERSION_PATTERN } from '../../../core/base/versions.ts';
+import { fileBlobSchema } from '../../../core/model/spec/artifact.ts';
+
+export const releaseSchema = z.string().check(z.regex(VERSION_PATTERN));
+
+/**
+ * Each order can be repeated.
+ *
+ *   report   changes nothing
+ *   prepare  fetches, verifies and unpacks the package, while the node works
+ *   restart  starts the prepared version on trial
+ *   confirm  ends the trial: the version stays
+ *   cancel   forgets an upgrade that has failed
+ */
+export const upgradeOrderSchema = z.strictObject({
+  step: z.enum(['report', 'prepare', 'restart', 'confirm', 'cancel']),
+  version: releaseSchema,
+  package: fileBlobSchema,
+});
+export type UpgradeOrder = z.output<typeof upgradeOrderSchema>;
+
+export const upgradeReportSchema = z.strictObject({
+  /** The version that runs. */
+  version: releaseSchema,
+  /** `linux-x64` */
+  platform: boundedString(limits.softwareLength),
+  /** starting: a replica has not yet announced this version to its group. */
+  phase: z.enum(['idle', 'preparing', 'prepared', 'restarting', 'starting', 'trial', 'failed']),
+  /** Of the package, while it is preparing. */
+  receivedBytes: z.int(),
+  /** Why it has failed. */
+  problem: boundedString(limits.reasonLength),
+});
+export type UpgradeReport = z.output<typeof upgradeReportSchema>;

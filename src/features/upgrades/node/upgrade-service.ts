@@ -1,0 +1,108 @@
+/** Passes the orders of an upgrade to the nodes and the replicas of an orchestrator (ADR 0035). */
+
+import { asCoded, call, readAnswer } from '../../../adapters/tls/call.ts';
+import { callChild } from '../../../api/child-api.ts';
+import type { UpgradeRouter } from '../../../api/context.ts';
+import { tolerant } from '../../../core/model/compatibility.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { versionOf } from '../../../core/model/features.ts';
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+import { validate } from '../../../core/model/validation.ts';
+import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+import { withActor } from '../../../core/orchestrator/state/changes.ts';
+import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { type ChildDialer, dialChild } from '../../../server/orchestrator/dial-child.ts';
+import type { NodeSettings } from '../../../server/up/run-node.ts';
+import type { ArtifactService } from '../../artifacts/node/artifact-service.ts';
+import type { Sender } from '../../audit/core/schema.ts';
+import { upgradeEventOf } from '../core/events.ts';
+import { type UpgradeOrder, type UpgradeReport, upgradeReportSchema } from '../core/schema.ts';
+
+/** A node answers each order at once. */
+const ANSWER_TIMEOUT_MS = 20_000;
+
+export interface UpgradeServiceComponents extends ChildDialer {
+  readonly clock: Clock;
+  readonly core: Pick<Orchestrator, 'state' | 'viaOf'>;
+  readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'restartExpected' | 'submit'>;
+  readonly artifacts: Pick<ArtifactService, 'childReads' | 'read'>;
+}
+
+type UpgradeServiceInit = Pick<NodeSettings, 'openUpgrader' | 'profile' | 'software'>;
+
+export class UpgradeService implements UpgradeRouter {
+  readonly #components: UpgradeServiceComponents;
+  readonly #init: UpgradeServiceInit;
+
+  constructor(components: UpgradeServiceComponents, init: UpgradeServiceInit) {
+    this.#components = components;
+    this.#init = init;
+  }
+
+  async send(
+    node: string,
+    order: UpgradeOrder,
+    sender: Sender | undefined,
+  ): Promise<UpgradeReport> {
+    const { driver } = this.#components;
+    const { package: file, step, version } = order;
+    // Before the order, because the node may be this process.
+    if (step === 'restart') {
+      const record = { action: 'upgrade', subject: `node/${node}` };
+      const details = { version, sha256: file.sha256 };
+      await driver.submit({ type: 'recordAction', ...record, details }, undefined, sender);
+    }
+    const answer = await this.#deliver(node, order);
+    const report = validate(tolerant(upgradeReportSchema), answer);
+    if (!report.ok)
+      throw new CodedError('unreachable', `this version does not understand the answer of ${node}`);
+    const event = upgradeEventOf(node, order, report.value);
+    if (event !== null)
+      driver.recordEvent({ ...event, message: withActor(event.message, sender?.name) });
+    return report.value;
+  }
+
+  /** A version has reported back when its announcement has gone through the log of the group. */
+  async carryOut(order: UpgradeOrder): Promise<UpgradeReport> {
+    const { artifacts, core } = this.#components;
+    const { openUpgrader, profile, software } = this.#init;
+    const upgrader = await openUpgrader();
+    const fetch = (blob: BlobReference) => artifacts.read(blob, 0);
+    const announced = core.state.replicas.get(profile.uid)?.software ?? '';
+    if (versionOf(announced) === versionOf(software)) return upgrader.carryOut(order, fetch);
+    return { ...upgrader.carryOut({ ...order, step: 'report' }, fetch), phase: 'starting' };
+  }
+
+  expectRestart(child: string): void {
+    this.#components.driver.restartExpected(child);
+  }
+
+  #deliver(node: string, order: UpgradeOrder): Promise<unknown> {
+    const { core, group, identity } = this.#components;
+    if (node === this.#init.profile.name) return this.carryOut(order);
+    const replica = group.replicaNamed(node);
+    if (replica !== null) {
+      const [url, trust] = [group.dialUrl(replica), identity.replica];
+      return call({ url, method: 'POST', path: '/v1/replicas/upgrade', trust, body: order });
+    }
+    if (core.state.children.get(node)?.record.kind !== 'node')
+      throw new CodedError('not_found', `node ${node}`);
+    this.#components.artifacts.childReads.allowPackage(node, order.package.sha256);
+    return this.#deliverToChild(node, order);
+  }
+
+  async #deliverToChild(child: string, order: UpgradeOrder): Promise<unknown> {
+    const late = new AbortController();
+    const cancelTimer = this.#components.clock.startTimer(ANSWER_TIMEOUT_MS, () => late.abort());
+    const request = { child, method: 'POST', path: '/v1/upgrade', body: JSON.stringify(order) };
+    try {
+      const dial = (name: string) => dialChild(this.#components, name);
+      return await readAnswer(await callChild(dial, { ...request, signal: late.signal }), child);
+    } catch (error) {
+      throw asCoded(error, child);
+    } finally {
+      cancelTimer();
+    }
+  }
+}

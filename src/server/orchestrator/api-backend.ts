@@ -1,0 +1,104 @@
+/** Connects what the API reads and writes with a running replica. */
+
+import { Readable } from 'node:stream';
+import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
+import type { UplinkCounters } from '../../adapters/mqtt/payload.ts';
+import { certificateFingerprint } from '../../adapters/tls/fingerprint.ts';
+import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
+import { OrchestratorBackend } from '../../drivers/orchestrator/orchestrator-backend.ts';
+import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import type { ArtifactService } from '../../features/artifacts/node/artifact-service.ts';
+import { scheduleProblem } from '../../features/tasks/node/cron/schedule-problem.ts';
+import { verifySiteToken } from '../../formats/site-tokens.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { PolicyModule } from '../../ports/policy-module.ts';
+import type { UserPositions } from '../../ports/user-positions.ts';
+import type { PublishedServices } from '../../services/connections/node/published-services.ts';
+import type { Relay } from '../../services/connections/node/relay.ts';
+import { deleteChildVolume } from '../../services/volumes/node/child-volume.ts';
+import type { ReplicaIdentity } from '../replica/replica-identity.ts';
+import type { ReplicatedGroup } from '../replica/replicated-group.ts';
+import type { LocalNode } from '../worker/local-node.ts';
+import { dialChild } from './dial-child.ts';
+import { readInstanceLogs } from './instance-logs.ts';
+import type { Logins } from './logins.ts';
+import type { Metrics } from './metrics.ts';
+import type { ParentConnection } from './parent-connection.ts';
+
+export interface ApiBackendComponents {
+  readonly clock: Clock;
+  readonly reserve: Pick<DiskReserve, 'isLow'>;
+  readonly identity: Pick<ReplicaIdentity, 'cipher' | 'replica'>;
+  readonly core: Pick<Orchestrator, 'viaOf' | 'viewContext'>;
+  readonly driver: OrchestratorDriver;
+  readonly group: ReplicatedGroup;
+  readonly parent: Pick<ParentConnection, 'url'>;
+  readonly streams: ChildStreams;
+  readonly artifacts: ArtifactService;
+  readonly uplinkCounters: UplinkCounters;
+  readonly relay: Pick<Relay, 'counters'>;
+  readonly localNode: LocalNode | null;
+  readonly published: Pick<PublishedServices, 'uses'>;
+  /** Null if the operator gave no file. */
+  readonly positions: UserPositions | null;
+  readonly policyModule: PolicyModule | null;
+}
+
+export function createBackend(
+  components: ApiBackendComponents & { readonly logins: Logins },
+  init: { readonly software: string; readonly startedAtMs: number },
+): OrchestratorBackend {
+  const {
+    artifacts,
+    clock,
+    driver,
+    group,
+    identity,
+    parent,
+    positions,
+    published,
+    uplinkCounters,
+    localNode,
+  } = components;
+  let metrics: Metrics | null = null;
+  const backend: OrchestratorBackend = new OrchestratorBackend(
+    {
+      ...{ artifacts, driver, clock, scheduleProblem, positions },
+      policyModule: components.policyModule,
+      // In a group, a replica whose disk is full exits instead, and another one leads.
+      isReserveLow: () => components.reserve.isLow && group.otherVoters.length === 0,
+      dialChild: (child) => dialChild(components, child),
+      readLogs: (connection, instance, options, node) =>
+        readInstanceLogs(clock, connection, instance, options, node),
+      readLocalLogs:
+        localNode && ((instance, options) => Readable.from(localNode.readLogs(instance, options))),
+      deleteVolumeAt: (child, owner, name) =>
+        child === localNode?.name
+          ? localNode.removeVolume(owner, name)
+          : deleteChildVolume({ clock, dial: (at) => backend.dialChild(at) }, child, owner, name),
+      oidcUserOf: (token) => components.logins.userOf(token),
+      verifySiteToken: (token, siteKey) =>
+        verifySiteToken(token, siteKey, certificateFingerprint(identity.replica.caPem)),
+      cipher: () => identity.cipher,
+      metrics: async (withServices) => {
+        const { createMetrics } = await import('./metrics.ts'); // few orchestrators are scraped
+        const relayCounters = components.relay.counters;
+        const latestReadings = () =>
+          components.core.viewContext(clock.nowMs()).readings.latest(clock.nowMs());
+        metrics ??= createMetrics({
+          backend,
+          latestReadings,
+          published,
+          relayCounters,
+          uplinkCounters,
+        });
+        return metrics.text(withServices);
+      },
+      parentUrl: () => parent.url,
+      group: () => group.view(),
+    },
+    { ...init, localNode: localNode?.name ?? null },
+  );
+  return backend;
+}

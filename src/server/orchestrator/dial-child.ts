@@ -1,0 +1,29 @@
+import type { Duplex } from 'node:stream';
+import { dialReplicaOptions } from '../../adapters/tls/dial.ts';
+import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
+import type { ReplicaIdentity } from '../replica/replica-identity.ts';
+import type { ReplicatedGroup } from '../replica/replicated-group.ts';
+
+export interface ChildDialer {
+  readonly core: Pick<Orchestrator, 'viaOf'>;
+  readonly group: Pick<ReplicatedGroup, 'dialUrl' | 'replicaNamed'>;
+  readonly identity: Pick<ReplicaIdentity, 'replica'>;
+  readonly streams: ChildStreams;
+}
+
+/** On demand, another replica may be linked with the child. */
+export async function dialChild(
+  { core, group, identity, streams }: ChildDialer,
+  child: string,
+): Promise<Duplex> {
+  const via = core.viaOf(child);
+  const replica = via === null ? null : group.replicaNamed(via);
+  if (replica === null) return streams.dial(child);
+  const { dialThrough } = await import('../../adapters/streams/dial-back.ts');
+  return dialThrough(
+    group.dialUrl(replica),
+    child,
+    dialReplicaOptions(identity.replica, replica.id),
+  );
+}

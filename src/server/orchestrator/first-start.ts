@@ -1,0 +1,85 @@
+/**
+ * Creates what an orchestrator needs when its first replica leads for the first time: a token for
+ * the operator, and the membership of the node in the same process.
+ */
+import { certificateFingerprint } from '../../adapters/tls/fingerprint.ts';
+import { makeToken } from '../../adapters/tls/token-secret.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { parseToken } from '../../core/model/token.ts';
+import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import type { Store } from '../../ports/store.ts';
+import { readText, writeText } from '../documents.ts';
+import type { ReplicaIdentity } from '../replica/replica-identity.ts';
+import type { Subsystem } from '../subsystem.ts';
+import type { Profile } from '../up/profile.ts';
+
+const ADMIN_TOKEN = 'admin-token';
+
+export interface FirstStartComponents {
+  readonly store: Store;
+  readonly identity: Pick<ReplicaIdentity, 'caPem' | 'publicKeyFingerprint'>;
+  readonly core: Pick<Orchestrator, 'state' | 'leads'>;
+  readonly driver: Pick<OrchestratorDriver, 'submit'>;
+}
+
+/**
+ * The operator's token. It is stored beside the log, so that a lost context of the command line can
+ * be written again.
+ */
+export class AdminToken implements Subsystem {
+  readonly #components: FirstStartComponents;
+  readonly #profile: Profile;
+  #text: string | null = null;
+
+  constructor(components: FirstStartComponents, profile: Profile) {
+    this.#components = components;
+    this.#profile = profile;
+  }
+
+  /** Null on a replica that has joined others. */
+  get text(): string | null {
+    return this.#text;
+  }
+
+  async start(): Promise<void> {
+    const { store, core } = this.#components;
+    this.#text = (await readText(store, ADMIN_TOKEN))?.trim() ?? null;
+    if (this.#text !== null && !parseToken(this.#text).ok)
+      throw new CodedError('data_dir_corrupt', `documents/${ADMIN_TOKEN} contains no token`);
+    if (this.#text === null && core.leads && !this.#profile.group)
+      this.#text = await this.#create();
+  }
+
+  async #create(): Promise<string> {
+    const { store, identity, driver } = this.#components;
+    const { text, id, secretHash } = makeToken(certificateFingerprint(identity.caPem));
+    const created = await driver.submit({
+      ...{ type: 'createToken', id, secretHash, role: 'admin' },
+      ...{ expiresAtMs: null, uses: null },
+    });
+    if (!created.ok) throw new CodedError(created.error.code, created.error.what);
+    await writeText(store, ADMIN_TOKEN, `${text}\n`);
+    return text;
+  }
+}
+
+/** The node joins like any other: with a token, which is created for it and deleted again. */
+export async function ensureLocalMember(
+  { identity, core, driver }: FirstStartComponents,
+  name: string,
+): Promise<void> {
+  if (core.state.children.has(name)) return;
+  const { publicKeyFingerprint } = identity;
+  const { id, secretHash } = makeToken(certificateFingerprint(identity.caPem));
+  await driver.submit({
+    ...{ type: 'createToken', id, secretHash, role: 'worker' },
+    ...{ expiresAtMs: null, uses: 1 },
+  });
+  const joined = await driver.submit({
+    ...{ type: 'registerChild', kind: 'node', name, publicKeyFingerprint },
+    ...{ tokenId: id, secretHash },
+  });
+  if (!joined.ok) throw new CodedError(joined.error.code, joined.error.what);
+  await driver.submit({ type: 'revokeToken', id });
+}

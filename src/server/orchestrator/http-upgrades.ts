@@ -1,0 +1,171 @@
+/**
+ * The connections that the TLS port accepts besides HTTP requests: uplinks of children, streams
+ * that children dial back, and tunnels for the connections of services. On demand, also streams of
+ * other replicas to children that are linked with this one.
+ */
+import type { IncomingMessage } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { createWebSocketStream, WebSocketServer } from 'ws';
+import type { EmbeddedBroker } from '../../adapters/mqtt/embedded-broker.ts';
+import { REPLICA_STREAMS_PATH, STREAMS_PATH } from '../../adapters/streams/dial-back.ts';
+import { join } from '../../adapters/streams/join.ts';
+import {
+  peerOf,
+  refuseUpgrade,
+  replicaPeerOf,
+  type SecureServer,
+} from '../../adapters/tls/secure-server.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import type { ErrorCode } from '../../core/model/errors.ts';
+import { TUNNEL_PATH } from '../../core/model/messages/connections.ts';
+import { LEADER_HEADER } from '../../core/model/messages/leadership.ts';
+import { type ChildPeer, isMember } from '../../core/model/messages/membership.ts';
+import type { LeadershipMode, ReplicaRecord } from '../../core/model/views/replicas.ts';
+import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
+import type { Relay } from '../../services/connections/node/relay.ts';
+import type { ReplicatedGroup } from '../replica/replicated-group.ts';
+import type { LocalNode } from '../worker/local-node.ts';
+import type { RejectionLog } from './rejection-log.ts';
+
+export interface UpgradeComponents {
+  readonly core: Pick<Orchestrator, 'state' | 'leads' | 'isServing' | 'viaOf'>;
+  readonly group: ReplicatedGroup;
+  /** Null if children are linked through an external broker. */
+  readonly broker: EmbeddedBroker | null;
+  readonly streams: ChildStreams;
+  readonly localNode: LocalNode | null;
+  readonly rejections: RejectionLog;
+  readonly relay: Relay;
+}
+
+export function serveUpgrades(
+  server: SecureServer,
+  components: UpgradeComponents,
+  leadership: LeadershipMode,
+): void {
+  const { group, broker, streams, rejections } = components;
+  const isOnDemand = leadership === 'on-demand';
+  const webSockets = new WebSocketServer({
+    noServer: true,
+    perMessageDeflate: false,
+    maxPayload: limits.uplinkMessageBytes,
+  });
+
+  group.serve(server, (reason, subject) => rejections.add(reason, subject));
+
+  server.onUpgrade('/mqtt', (request, socket, head) => {
+    const child = admitChild(components, isOnDemand, request, socket);
+    if (child === null) return;
+    if (broker) broker.accept(request, socket, head, child);
+    else refuseUpgrade(socket, 'not_found');
+  });
+
+  server.onUpgrade(STREAMS_PATH, (request, socket, head) => {
+    const child = admitChild(components, isOnDemand, request, socket);
+    if (child === null) return;
+    const id = lastSegment(STREAMS_PATH, request);
+    if (!streams.expects(id, child.name)) refuseUpgrade(socket, 'not_found');
+    else
+      webSockets.handleUpgrade(request, socket, head, (webSocket) =>
+        streams.arrived(id, streamOver(webSocket)),
+      );
+  });
+
+  server.onUpgrade(TUNNEL_PATH, (request, socket, head) => {
+    const replica = replicaOf(components, request);
+    if (replica !== null) {
+      webSockets.handleUpgrade(request, socket, head, (webSocket) =>
+        components.relay.serveReplica(replica.publicKeyFingerprint, streamOver(webSocket)),
+      );
+      return;
+    }
+    const child = admitChild(components, isOnDemand, request, socket);
+    if (child === null) return;
+    webSockets.handleUpgrade(request, socket, head, (webSocket) =>
+      components.relay.serveChild(child.name, streamOver(webSocket)),
+    );
+  });
+
+  if (!isOnDemand) return; // all children are linked with the leader
+  server.onUpgrade(REPLICA_STREAMS_PATH, (request, socket, head) => {
+    const child = lastSegment(REPLICA_STREAMS_PATH, request);
+    const refusal = refusalOfReplica(components, request, child);
+    if (refusal !== null) refuseUpgrade(socket, refusal);
+    else
+      webSockets.handleUpgrade(request, socket, head, (webSocket) =>
+        connectToChild(components, child, streamOver(webSocket)),
+      );
+  });
+}
+
+/** Null, with the upgrade refused, if the peer is no child or belongs to another replica. */
+function admitChild(
+  { core, group, rejections }: UpgradeComponents,
+  isOnDemand: boolean,
+  request: IncomingMessage,
+  socket: Duplex,
+): ChildPeer | null {
+  const peer = peerOf(request.socket);
+  if (peer === null || 'refused' in peer) {
+    rejections.add(
+      `certificate refused: ${peer ? peer.refused : 'none was shown'}`,
+      request.socket.remoteAddress ?? 'unknown',
+    );
+    refuseUpgrade(socket, 'certificate_refused');
+    return null;
+  }
+  if (!core.leads && !(core.isServing && group.isVoter)) {
+    const replica = group.leader ?? (isOnDemand ? group.otherVoters[0] : null);
+    refuseUpgrade(socket, 'not_leading', replica ? { [LEADER_HEADER]: replica.url } : {});
+    return null;
+  }
+  if (isMember(core.state.children.get(peer.name)?.record, peer)) return peer;
+  rejections.add('not a member', peer.name);
+  refuseUpgrade(socket, 'not_a_member');
+  return null;
+}
+
+/** Null if the peer is no replica of this orchestrator. */
+function replicaOf({ core }: UpgradeComponents, request: IncomingMessage): ReplicaRecord | null {
+  const peer = replicaPeerOf(request.socket);
+  return peer === null || 'refused' in peer ? null : (core.state.replicas.get(peer.id) ?? null);
+}
+
+/** Null if this replica may connect another one with the child. */
+function refusalOfReplica(
+  { core, group }: UpgradeComponents,
+  request: IncomingMessage,
+  child: string,
+): ErrorCode | null {
+  const peer = replicaPeerOf(request.socket);
+  if (peer === null || 'refused' in peer) return 'certificate_refused';
+  // The child takes the other end for its parent. A learner must not run programs there.
+  const isVoter = group.membership.some(({ id, role }) => id === peer.id && role === 'voter');
+  if (!isVoter) return 'not_a_member';
+  return core.state.children.has(child) && core.viaOf(child) === null ? null : 'not_found';
+}
+
+function connectToChild(
+  { streams, localNode }: UpgradeComponents,
+  child: string,
+  connection: Duplex,
+): void {
+  connection.on('error', () => connection.destroy());
+  if (child === localNode?.name) localNode.serve(connection);
+  else
+    streams.dial(child).then(
+      (stream) => join(connection, stream),
+      () => connection.destroy(),
+    );
+}
+
+function streamOver(webSocket: Parameters<typeof createWebSocketStream>[0]): Duplex {
+  const connection = createWebSocketStream(webSocket);
+  webSocket.once('close', () => connection.destroy());
+  return connection;
+}
+
+function lastSegment(path: string, request: IncomingMessage): string {
+  return (request.url ?? '').slice(path.length);
+}

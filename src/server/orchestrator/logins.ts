@@ -1,0 +1,35 @@
+/** The users of OpenID Connect. The first ID token loads the code that verifies it. */
+import type { IdTokens } from '../../adapters/oidc/id-tokens.ts';
+import type { OidcComponents } from '../../adapters/oidc/provider-keys.ts';
+import type { Result } from '../../core/base/result.ts';
+import { isIdToken, type OidcSettings, type OidcUser } from '../../core/model/oidc.ts';
+import type { RequestRefusal } from '../../core/model/requests.ts';
+import { refuseRequest } from '../../core/orchestrator/state/request-handler.ts';
+
+export class Logins {
+  readonly #components: OidcComponents;
+  readonly #settings: OidcSettings | undefined;
+  #tokens: IdTokens | null = null;
+
+  constructor(components: OidcComponents, settings: OidcSettings | undefined) {
+    this.#components = components;
+    this.#settings = settings;
+  }
+
+  /** Resolves when `userOf` knows the token. Null: there is nothing to wait for. */
+  verify(token: string | undefined): Promise<void> | null {
+    const settings = this.#settings;
+    if (!settings || token === undefined || !isIdToken(token)) return null;
+    return import('../../adapters/oidc/id-tokens.ts').then(({ IdTokens }) => {
+      this.#tokens ??= new IdTokens(this.#components, settings);
+      return this.#tokens.verify(token);
+    });
+  }
+
+  userOf(token: string): Result<OidcUser, RequestRefusal> {
+    return (
+      this.#tokens?.userOf(token) ??
+      refuseRequest('unauthenticated', 'this orchestrator or replica has no --oidc-issuer')
+    );
+  }
+}

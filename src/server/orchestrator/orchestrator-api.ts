@@ -1,0 +1,171 @@
+/**
+ * Answers the HTTP requests of users, children and other replicas. They arrive at the TLS port, or
+ * over connections that this replica has dialled to its parent.
+ */
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { clientAddressOf } from '../../adapters/tls/client-address.ts';
+import { certificateFingerprint } from '../../adapters/tls/fingerprint.ts';
+import { LeaderForwarding } from '../../adapters/tls/leader-forwarding.ts';
+import { isCertified } from '../../adapters/tls/secure-server.ts';
+import { makeToken } from '../../adapters/tls/token-secret.ts';
+import { bearerToken } from '../../api/access/authentication.ts';
+import { type ApiServer, createApi } from '../../api/api.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { Position } from '../../core/model/spec/service.ts';
+import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import { closeAll } from '../../drivers/close-all.ts';
+import type { OrchestratorBackend } from '../../drivers/orchestrator/orchestrator-backend.ts';
+import type { DebugRelay } from '../../features/debug/node/debug-relay.ts';
+import type { UpgradeService } from '../../features/upgrades/node/upgrade-service.ts';
+import type { Logger } from '../../ports/logger.ts';
+import { readInstanceMetrics } from '../../services/connections/node/instance-metrics.ts';
+import type { Relay } from '../../services/connections/node/relay.ts';
+import type { Subsystem } from '../subsystem.ts';
+import { type ApiBackendComponents, createBackend } from './api-backend.ts';
+import {
+  createChildJoinService,
+  createFormationService,
+  createReplicaJoinService,
+  type JoinServicesComponents,
+  type JoinServicesInit,
+} from './join-services.ts';
+import { Logins } from './logins.ts';
+import type { ParentConnection } from './parent-connection.ts';
+import type { ReplicaEvents } from './replica-events.ts';
+import { RequestRouter } from './request-router.ts';
+
+export interface OrchestratorApiComponents extends ApiBackendComponents, JoinServicesComponents {
+  readonly logger: Logger;
+  readonly core: Orchestrator;
+  readonly driver: ApiBackendComponents['driver'];
+  readonly identity: JoinServicesComponents['identity'];
+  readonly events: ReplicaEvents;
+  readonly parent: ParentConnection;
+  readonly relay: Relay;
+  readonly upgrades: UpgradeService;
+}
+
+export interface OrchestratorApiInit extends JoinServicesInit {
+  readonly software: string;
+  readonly startedAtMs: number;
+}
+
+export class OrchestratorApi implements Subsystem {
+  readonly logins: Logins;
+  readonly #components: OrchestratorApiComponents;
+  readonly #init: OrchestratorApiInit;
+  readonly #backend: OrchestratorBackend;
+  readonly #forwarding: LeaderForwarding;
+  #api: ApiServer | null = null;
+  #debug: Promise<DebugRelay> | null = null;
+  #router: RequestRouter | null = null;
+
+  constructor(components: OrchestratorApiComponents, init: OrchestratorApiInit) {
+    const { identity } = components;
+    this.#components = components;
+    this.#init = init;
+    this.logins = new Logins(components, init.profile.oidc);
+    this.#backend = createBackend({ ...components, logins: this.logins }, init);
+    this.#forwarding = new LeaderForwarding(init.profile.name, () => identity.replica);
+  }
+
+  async start(): Promise<void> {
+    const { artifacts, clock, identity, core, group, events } = this.#components;
+    const onDefect = (error: unknown, where: string) => this.#logDefect(error, where);
+    const api = await createApi({
+      ...{ backend: this.#backend, clock, defect: onDefect },
+      mintToken: (idPrefix) => makeToken(certificateFingerprint(identity.caPem), idPrefix),
+      endorsements: () => this.#components.parent.endorsements,
+      admission: createChildJoinService(this.#components, this.#init),
+      formations: createFormationService(this.#components, this.#init),
+      replicas: createReplicaJoinService(this.#components, this.#init),
+      blobs: artifacts,
+      oidc: this.#init.profile.oidc,
+      upgrades: this.#components.upgrades,
+      serveTunnel: (socket, head) =>
+        this.#components.relay.serveParent(socket, head, (request) => {
+          void this.#debugRelay().then((relay) => relay.serveParent(request));
+        }),
+      serveDebug: async (...session) => (await this.#debugRelay()).serveUser(...session),
+      name: () => core.state.name,
+      addressOf: clientAddressOf,
+      replicaUrls: () => core.orchestrators(),
+      readInstanceMetrics: (id, signal) => readInstanceMetrics(this.#components, id, signal),
+      gate: (request, response) => this.handle(request, response),
+    });
+    const router = new RequestRouter(
+      {
+        ...{ clock, core, group, onDefect, forwarding: this.#forwarding },
+        handler: api.handler,
+        openStreams: () => api.openStreams(),
+        isKnown: (request) => this.isKnown(request),
+        isParent: (request) => api.isTrusted(request),
+      },
+      this.#init.profile.leadership ?? 'standing',
+    );
+    events.on('groupChanged', () => router.groupChanged());
+    events.on('peerReported', (replica) => router.peerReported(replica));
+    events.on('streamRequested', (id) => void this.#serveParent(api, id));
+    this.#api = api;
+    this.#router = router;
+  }
+
+  /** May be called once the API has started. */
+  handle(request: IncomingMessage, response: ServerResponse): void {
+    this.#router?.handle(request, response);
+  }
+
+  /** See `RequestRouter`. */
+  async collectReports(): Promise<void> {
+    await this.#router?.collectReports();
+  }
+
+  /** See `RequestRouter`. */
+  async ensureLeader(): Promise<void> {
+    await this.#router?.ensureLeader();
+  }
+
+  /** Starts the first instance of a service. Rejects with a `CodedError`. */
+  async wakeService(name: string, near: Position | null): Promise<void> {
+    const outcome = await this.#backend.submit({ type: 'wakeService', name, near });
+    if (!outcome.ok)
+      throw new CodedError(outcome.error.code, outcome.error.what, outcome.error.details);
+  }
+
+  /** Whether the request comes from a user, a child or another replica. */
+  isKnown({ headers, socket }: IncomingMessage): boolean {
+    const token = bearerToken(headers.authorization);
+    return token === undefined ? isCertified(socket) : this.#backend.authenticate(token).ok;
+  }
+
+  stop(): Promise<void> {
+    return closeAll([
+      () => this.#router?.close(),
+      () => this.#api?.close(),
+      () => this.#forwarding.reset(),
+    ]);
+  }
+
+  /** Most orchestrators never have a debug session. */
+  #debugRelay(): Promise<DebugRelay> {
+    this.#debug ??= import('../../features/debug/node/debug-relay.ts').then(
+      ({ DebugRelay }) => new DebugRelay(this.#components),
+    );
+    return this.#debug;
+  }
+
+  async #serveParent(api: ApiServer, stream: string): Promise<void> {
+    const { parent, logger } = this.#components;
+    try {
+      api.serveConnection(await parent.dialBack(stream), { trustedAs: 'parent' });
+    } catch (error) {
+      logger.warn({ problem: String(error) }, 'no stream to the parent');
+    }
+  }
+
+  #logDefect(error: unknown, where: string): void {
+    const problem = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    this.#components.logger.error({ where, problem }, 'defect');
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * The TLS port of an orchestrator's replica. It opens after the log has been read: before, no token
+ * and no child would be known.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { refuse } from '../../adapters/tls/leader-forwarding.ts';
+import { SecureServer } from '../../adapters/tls/secure-server.ts';
+import { bearerToken } from '../../api/access/authentication.ts';
+import { PAGE_PATH } from '../../core/model/views/page.ts';
+import { asRequest } from '../../formats/web-socket-proxy.ts';
+import type { ReplicaIdentity } from '../replica/replica-identity.ts';
+import type { Subsystem } from '../subsystem.ts';
+import { parseListen, portUrl } from '../up/listen.ts';
+import type { Profile } from '../up/profile.ts';
+import { serveUpgrades, type UpgradeComponents } from './http-upgrades.ts';
+import type { OrchestratorApi } from './orchestrator-api.ts';
+import type { RejectionLog } from './rejection-log.ts';
+
+export interface OrchestratorListenerComponents extends UpgradeComponents {
+  readonly identity: ReplicaIdentity;
+  readonly api: OrchestratorApi;
+  readonly rejections: RejectionLog;
+}
+
+export class OrchestratorListener implements Subsystem {
+  /**
+   * Ends all connections. It stands first in the list, so that it stops last: the other subsystems
+   * still answer over their connections while they stop.
+   */
+  readonly connections: Subsystem = { stop: () => this.server.close() };
+  readonly server: SecureServer;
+  readonly #api: OrchestratorApi;
+  readonly #profile: Profile;
+  #isOpen = false;
+
+  constructor(components: OrchestratorListenerComponents, profile: Profile) {
+    const { identity, api, rejections } = components;
+    this.#api = api;
+    this.#profile = profile;
+    this.server = new SecureServer({
+      ...parseListen(profile.listen),
+      identity: identity.replica,
+      request: (request, response) => this.#handle(request, response),
+      debugUpgrade: asRequest((request, response) => this.#handle(request, response)),
+      turnedAway: (reason, address) => rejections.add(reason, address),
+    });
+    serveUpgrades(this.server, components, profile.leadership ?? 'standing');
+  }
+
+  /** Where children and other replicas reach this one. Null before the port is open. */
+  get url(): string | null {
+    return this.#isOpen ? portUrl(this.#profile, this.server.port) : null;
+  }
+
+  async start(): Promise<void> {
+    await this.server.open();
+    this.#isOpen = true;
+  }
+
+  #handle(request: IncomingMessage, response: ServerResponse): void {
+    const verified = this.#api.logins.verify(bearerToken(request.headers.authorization));
+    if (verified === null) this.#route(request, response);
+    else
+      verified.then(
+        // A stream for a client that has left would never end.
+        () => request.socket.destroyed || this.#route(request, response),
+        () => response.destroy(),
+      );
+  }
+
+  #route(request: IncomingMessage, response: ServerResponse): void {
+    const { socket } = request;
+    if (this.server.isStranger(socket) && this.#api.isKnown(request)) this.server.noteKnown(socket);
+    if (PAGE_PATH.test(request.url ?? ''))
+      servePage(request, response).catch(() => response.destroy());
+    else this.#api.handle(request, response);
+  }
+}
+
+/** Each replica serves the dashboard itself, also without a leader. */
+async function servePage(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const { servePageFile } = await import('../../formats/page-files.ts');
+  if (!(await servePageFile(request, response))) refuse(response, 'not_found', null);
+}

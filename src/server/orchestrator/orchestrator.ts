@@ -1,0 +1,156 @@
+/**
+ * Starts a replica of an orchestrator from its subsystems (ADR 0018). A new feature is a subsystem
+ * in a file of its own, and one more line in the list.
+ */
+import { randomBytes } from 'node:crypto';
+import { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
+import { serverNames } from '../../adapters/tls/server-names.ts';
+import type { PositionsFile } from '../../adapters/user-positions/positions-file.ts';
+import { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
+import { ArtifactService } from '../../features/artifacts/node/artifact-service.ts';
+import { UpgradeService } from '../../features/upgrades/node/upgrade-service.ts';
+import type { Store } from '../../ports/store.ts';
+import { PublishedServices } from '../../services/connections/node/published-services.ts';
+import { Relay } from '../../services/connections/node/relay.ts';
+import type { PolicyFile } from '../../services/scheduling/node/policy-file.ts';
+import { quietLogger } from '../quiet-logger.ts';
+import { createCertificateRenewal } from '../replica/certificate-renewal.ts';
+import { recoverIfCopied } from '../replica/recover.ts';
+import { ReplicaIdentity } from '../replica/replica-identity.ts';
+import { ReplicaMaintenance } from '../replica/replica-maintenance.ts';
+import { startSubsystems } from '../subsystem.ts';
+import { orchestratorName, type Profile } from '../up/profile.ts';
+import type { NodeComponents, NodeSettings } from '../up/run-node.ts';
+import type { RunningAgent } from '../worker/agent.ts';
+import { LocalNode } from '../worker/local-node.ts';
+import { AdminToken } from './first-start.ts';
+import { OrchestratorApi } from './orchestrator-api.ts';
+import { OrchestratorListener } from './orchestrator-listener.ts';
+import { createReplica } from './orchestrator-replica.ts';
+import { ParentConnection } from './parent-connection.ts';
+import { RejectionLog } from './rejection-log.ts';
+
+export interface RunningOrchestrator {
+  readonly port: number;
+  /** Null on a replica that has joined others: its users have tokens from there. */
+  readonly adminToken: string | null;
+  readonly caPem: string;
+  readonly runtimes: RunningAgent['runtimes'];
+  stop(): Promise<void>;
+}
+
+export async function startOrchestrator(
+  { clock, store, logger }: NodeComponents,
+  settings: NodeSettings,
+): Promise<RunningOrchestrator> {
+  const { profile } = settings;
+  const init = { ...settings, startedAtMs: clock.nowMs() };
+  const reserve = new DiskReserve(clock, settings.directory);
+  await reserve.open();
+  const identity = await openIdentity(store, settings, init.startedAtMs);
+  const common = { clock, store, logger: quietLogger(logger, clock), identity, reserve };
+  const positions = await createUserPositions(common, profile);
+  const policyModule = await createPolicyModule(common, profile);
+  await recoverIfCopied(settings.directory, profile, init.startedAtMs);
+  const replica = await createReplica({ ...common, policyModule, positions }, init);
+  const { driver, group, localDownlink } = replica;
+  const shared = {
+    ...{ ...common, ...replica, policyModule, positions },
+    rejections: new RejectionLog(clock, common.logger),
+    streams: new ChildStreams({
+      clock,
+      newId: () => randomBytes(18).toString('base64url'),
+      request: (child, stream) => driver.requestStream(child, stream),
+    }),
+  };
+  replica.events.on('childConnected', (child) => shared.streams.repeat(child));
+  const parent = new ParentConnection(
+    { ...shared, cluster: settings.cluster },
+    orchestratorName(profile),
+  );
+  const { uid } = profile;
+  const artifacts = new ArtifactService({ ...shared, parent }, uid, settings.machine.directory);
+  const localNode = localDownlink && new LocalNode({ ...shared, artifacts, localDownlink }, init);
+  const wakeService = (name: string) => api.wakeService(name, null);
+  const relay = new Relay({ ...shared, parent, wakeService });
+  const published = new PublishedServices({ ...shared, ownPort: () => port.server.port }, profile);
+  const upgrades = new UpgradeService({ ...shared, artifacts }, settings);
+  const api = new OrchestratorApi(
+    { ...shared, artifacts, parent, localNode, published, relay, upgrades },
+    init,
+  );
+  const port = new OrchestratorListener({ ...shared, api, localNode, relay }, profile);
+  const maintenance = new ReplicaMaintenance({ ...shared, parent, port }, uid, settings.software);
+  const adminToken = new AdminToken(shared, profile);
+  // Loaded only if it is used, because most orchestrators answer no DNS questions.
+  const dns =
+    profile.dns &&
+    (await import('../../services/self-organising/node/dns.ts')).createDns(
+      { ...shared, api },
+      profile.dns,
+      profile,
+    );
+  const stop = await startSubsystems([
+    port.connections, // they end last: the others still answer over them while they stop
+    reserve,
+    parent,
+    positions ?? {},
+    policyModule ?? {},
+    api,
+    replica, // reads the log
+    port, // opens after that: before, no token and no child would be known
+    createCertificateRenewal({ ...shared, maintenance, port }),
+    maintenance,
+    artifacts,
+    relay,
+    published,
+    adminToken,
+    localNode ?? {},
+    dns ?? {},
+    { stop: () => group.handOver() }, // stays last, so that another replica leads before the rest stops
+  ]);
+  return {
+    port: port.server.port,
+    adminToken: adminToken.text,
+    caPem: identity.caPem,
+    runtimes: localNode?.runtimes ?? [],
+    stop,
+  };
+}
+
+/** Null if the operator gave no file. */
+async function createUserPositions(
+  components: Pick<NodeComponents, 'clock' | 'logger'>,
+  { userPositions }: Profile,
+): Promise<PositionsFile | null> {
+  if (userPositions === undefined) return null;
+  const { PositionsFile } = await import('../../adapters/user-positions/positions-file.ts');
+  return new PositionsFile(components, userPositions);
+}
+
+/** Null if the operator gave no file. */
+async function createPolicyModule(
+  components: Pick<NodeComponents, 'clock' | 'logger'>,
+  { policyModule }: Profile,
+): Promise<PolicyFile | null> {
+  if (policyModule === undefined) return null;
+  const { PolicyFile } = await import('../../services/scheduling/node/policy-file.ts');
+  return new PolicyFile(components, policyModule);
+}
+
+function openIdentity(
+  store: Store,
+  { profile, certificateLifetimeMs }: NodeSettings,
+  nowMs: number,
+): Promise<ReplicaIdentity> {
+  return ReplicaIdentity.open(
+    store,
+    {
+      id: profile.uid,
+      name: profile.name,
+      serverNames: serverNames(profile.advertise),
+      lifetimeMs: certificateLifetimeMs,
+    },
+    nowMs,
+  );
+}

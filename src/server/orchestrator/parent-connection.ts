@@ -1,0 +1,131 @@
+/**
+ * An orchestrator as a child of its parent. Only voters hold the identity for it, so a replica that
+ * becomes a voter gets it while it runs (replica-maintenance.ts). In a root this does nothing.
+ */
+import type { Duplex } from 'node:stream';
+import type { Tunnel } from '../../adapters/streams/tunnel.ts';
+import { openText, publicKeyOf } from '../../adapters/tls/child-sealer.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { Endorsement } from '../../core/model/messages/join.ts';
+import type { DesiredMessage } from '../../core/model/messages/messages.ts';
+import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import { resealMessage } from '../../drivers/secrets/sealed-texts.ts';
+import { SealingUplink } from '../../drivers/secrets/sealing-uplink.ts';
+import {
+  type ClusterListener,
+  observeHomeLink,
+} from '../../features/micro-clouds/node/cluster-listener.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { Store } from '../../ports/store.ts';
+import { openMembership, type ParentMembership } from '../membership.ts';
+import type { ReplicaIdentity } from '../replica/replica-identity.ts';
+import type { Subsystem } from '../subsystem.ts';
+import { readProfile } from '../up/profile.ts';
+import type { ClusterEndorsements } from './cluster-endorsements.ts';
+
+export interface ParentConnectionComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly store: Store;
+  readonly identity: Pick<ReplicaIdentity, 'caPem' | 'cipher'>;
+  readonly core: Pick<Orchestrator, 'state'>;
+  readonly driver: Pick<OrchestratorDriver, 'setParent'>;
+  /** For a formed cluster. */
+  readonly cluster?: ClusterListener | undefined;
+}
+
+export class ParentConnection implements Subsystem {
+  readonly #components: ParentConnectionComponents;
+  readonly #name: string;
+  #membership: ParentMembership | null = null;
+  #endorsements: ClusterEndorsements | null = null;
+
+  /** `name`: the name of the orchestrator. */
+  constructor(components: ParentConnectionComponents, name: string) {
+    this.#components = components;
+    this.#name = name;
+  }
+
+  /** Null without a parent, or while this replica does not hold the identity. */
+  get url(): string | null {
+    return this.#membership?.parentUrl() ?? null;
+  }
+
+  /** Undefined when `url` is null. */
+  get endorsements(): Endorsement[] | undefined {
+    return this.#endorsements?.list();
+  }
+
+  /** Whether the orchestrator has a parent, but this replica does not hold the identity. */
+  get lacksIdentity(): boolean {
+    return this.#membership === null && this.#components.core.state.upstream !== null;
+  }
+
+  /** Call it again when the identity has been stored. */
+  async start(): Promise<void> {
+    const { store, driver } = this.#components;
+    const parent = (await readProfile(store))?.parent ?? null;
+    if (this.#membership !== null || parent === null) return;
+    this.#membership = await openMembership(this.#components, { name: this.#name, parent });
+    const { keyPem } = this.#membership;
+    const link = this.#membership.openLink();
+    const uplink = new SealingUplink(link.uplink, {
+      publicKey: publicKeyOf(keyPem),
+      reseal: (message) => this.#reseal(message, keyPem),
+    });
+    driver.setParent({ ...link, uplink: observeHomeLink(uplink, this.#components.cluster) });
+    await this.#startEndorsements(this.#membership);
+  }
+
+  async #startEndorsements(membership: ParentMembership): Promise<void> {
+    const { clock, identity, store } = this.#components;
+    const { ClusterEndorsements } = await import('./cluster-endorsements.ts');
+    this.#endorsements = new ClusterEndorsements({ clock, membership, store }, identity.caPem);
+    await this.#endorsements.start();
+  }
+
+  /** Seals the secrets of a message from the parent to the key of the voters. */
+  #reseal(message: DesiredMessage, keyPem: string): DesiredMessage | null {
+    const { identity, logger } = this.#components;
+    const { cipher } = identity;
+    if (cipher === null) return null;
+    return resealMessage(
+      message,
+      (text) => openText(keyPem, text),
+      (text) => cipher.seal(text),
+      (error) => logger.warn({ problem: String(error) }, 'secrets of the parent cannot be opened'),
+    );
+  }
+
+  /** Dials the stream with this id, which the parent has requested. */
+  async dialBack(id: string): Promise<Duplex> {
+    return this.#presentMembership.dialBack(id);
+  }
+
+  /** See `ParentMembership`. */
+  async request(method: 'GET' | 'POST', path: string): Promise<unknown> {
+    return this.#presentMembership.request(method, path);
+  }
+
+  /** See `ParentMembership`. */
+  async openTunnel(): Promise<Tunnel> {
+    return this.#presentMembership.openTunnel();
+  }
+
+  /** See `ParentMembership`. */
+  async download(path: string): Promise<AsyncIterable<Uint8Array>> {
+    return this.#presentMembership.download(path);
+  }
+
+  get #presentMembership(): ParentMembership {
+    if (this.#membership === null) throw new CodedError('unavailable', 'there is no parent');
+    return this.#membership;
+  }
+
+  stop(): void {
+    this.#endorsements?.stop();
+    this.#membership?.close();
+  }
+}

@@ -1,0 +1,26 @@
+/**
+ * The events of an orchestrator's replica, for its subsystems. An event of a change has no content:
+ * subscribers read the present state, so a repeated event does no harm.
+ */
+import { EventEmitter } from 'node:events';
+import type { PeerReport } from '../../core/model/messages/peer-report.ts';
+import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
+
+export class ReplicaEvents extends EventEmitter<{
+  /** The members of the group, or the connections with them. */
+  peersChanged: [];
+  /** The same, or the leader. */
+  groupChanged: [];
+  /** On demand: another replica has reported its children. */
+  peerReported: [replica: string, report: PeerReport];
+  /** Log entries or a snapshot have changed the state. */
+  stateChanged: [];
+  /** This replica says in gossip whether another member is alive. */
+  vouched: [member: string, isAlive: boolean];
+  /** A child has begun a session with this replica. */
+  childConnected: [child: string];
+  /** A child has the output files of a task. */
+  outputsReported: [child: string, report: TaskReport];
+  /** The parent asks this replica to dial a stream with this id. */
+  streamRequested: [id: string];
+}> {}

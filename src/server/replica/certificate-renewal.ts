@@ -1,0 +1,38 @@
+/** Renews the certificates of an orchestrator's replica before they expire. */
+
+import { Renewal } from '../../drivers/renewal.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { OrchestratorListener } from '../orchestrator/orchestrator-listener.ts';
+import { systemRandom } from '../random.ts';
+import type { ReplicaIdentity } from './replica-identity.ts';
+import type { ReplicaMaintenance } from './replica-maintenance.ts';
+
+export function createCertificateRenewal({
+  clock,
+  logger,
+  identity,
+  maintenance,
+  port,
+}: {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly identity: ReplicaIdentity;
+  readonly maintenance: ReplicaMaintenance;
+  readonly port: OrchestratorListener;
+}): Renewal {
+  return new Renewal(
+    {
+      clock,
+      random: systemRandom,
+      renew: async () => {
+        await identity.renew(clock.nowMs(), (request) => maintenance.requestCertificates(request));
+        port.server.replaceIdentity(identity.replica);
+        return identity.validity;
+      },
+      onFailure: (error) =>
+        logger.warn({ problem: String(error) }, 'the own certificate could not be renewed'),
+    },
+    identity.validity,
+  );
+}

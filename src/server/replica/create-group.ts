@@ -1,0 +1,38 @@
+/** Creates the group of replicas: on a log of its own, or on a log in etcd. */
+
+import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
+import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { Store } from '../../ports/store.ts';
+import type { ReplicaEvents } from '../orchestrator/replica-events.ts';
+import { groupOf } from '../up/listen.ts';
+import type { Profile } from '../up/profile.ts';
+import { logName, readAccess } from './log.ts';
+import { RaftGroup } from './raft-group.ts';
+import type { ReplicaIdentity } from './replica-identity.ts';
+import type { ReplicatedGroup } from './replicated-group.ts';
+
+export interface GroupComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly store: Store;
+  readonly reserve: Pick<DiskReserve, 'makeRoom'>;
+  readonly identity: Pick<ReplicaIdentity, 'replica' | 'authority'>;
+  readonly core: Pick<Orchestrator, 'state' | 'peerReport'>;
+  readonly events: ReplicaEvents;
+}
+
+/** Throws `invalid_request` if a file that the log in etcd needs cannot be read. */
+export async function createGroup(
+  components: GroupComponents,
+  { profile, directory }: { readonly profile: Profile; readonly directory: string },
+): Promise<ReplicatedGroup> {
+  const { uid: id, name, log, leadership = 'standing' } = profile;
+  const membership = groupOf(profile);
+  if (log === undefined)
+    return new RaftGroup(components, { id, directory, leadership, membership });
+  const { EtcdGroup } = await import('./etcd-group.ts'); // few orchestrators need the client
+  const access = await readAccess(log);
+  return new EtcdGroup(components, { id, name, membership, access, logName: logName(log) });
+}

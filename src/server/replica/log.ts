@@ -1,0 +1,78 @@
+/** Checks the settings of a log in etcd, and reads the files that they name. */
+import { readFile } from 'node:fs/promises';
+import { parseEtcdAddress } from '../../adapters/etcd/address.ts';
+import type { EtcdAccess } from '../../adapters/etcd/gateway.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { LeadershipMode } from '../../core/model/views/replicas.ts';
+import type { LogSettings } from '../up/log-settings.ts';
+import type { Profile } from '../up/profile.ts';
+
+/** Throws `invalid_request` if the log contradicts the other options. */
+export function checkLog(
+  { log, leadership }: { log?: LogSettings | undefined; leadership?: LeadershipMode | undefined },
+  isOrchestrator: boolean,
+): void {
+  if (log === undefined) return;
+  if (!isOrchestrator)
+    throw new CodedError('invalid_request', '--log is for orchestrators: a worker has none');
+  if (leadership === 'on-demand')
+    throw new CodedError(
+      'invalid_request',
+      '--log and --leadership on-demand: with its log in etcd an orchestrator has a standing leader',
+    );
+}
+
+/** Throws `conflict` unless a joining replica has been given the same log as the others. */
+export function checkShared(shared: string | undefined, settings: LogSettings | undefined): void {
+  if (shared === (settings && logName(settings))) return;
+  const remedy =
+    shared === undefined
+      ? 'join without --log'
+      : `join with --log etcd://HOST:PORT/${shared}, as the others reach it`;
+  throw new CodedError(
+    'conflict',
+    `the log of this orchestrator is ${shared === undefined ? 'its own' : 'in etcd'}: ${remedy}`,
+  );
+}
+
+export function logName(settings: LogSettings): string {
+  return parseEtcdAddress(settings.address).name;
+}
+
+/** The name of the log, for the answer to a joining replica. */
+export function sharedLog({ log }: Profile): { readonly log?: string } {
+  return log === undefined ? {} : { log: logName(log) };
+}
+
+/**
+ * Reads the files at every start, so that new certificates and passwords take effect. Throws
+ * `invalid_request`.
+ */
+export async function readAccess(settings: LogSettings): Promise<EtcdAccess> {
+  const { secure, endpoints } = parseEtcdAddress(settings.address);
+  const [ca, certificate, key, password] = await Promise.all(
+    [settings.ca, settings.certificate, settings.key, settings.passwordFile].map(readOptional),
+  );
+  const files = { ca, certificate, key };
+  const { user } = settings;
+  return {
+    endpoints,
+    tls: secure
+      ? Object.fromEntries(Object.entries(files).filter(([, pem]) => pem !== undefined))
+      : null,
+    user:
+      user === undefined || password === undefined
+        ? null
+        : { name: user, password: password.replace(/\r?\n$/, '') },
+  };
+}
+
+async function readOptional(path: string | undefined): Promise<string | undefined> {
+  if (path === undefined) return undefined;
+  try {
+    return await readFile(path, 'utf8');
+  } catch (cause) {
+    const reason = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
+    throw new CodedError('invalid_request', `${path} cannot be read (${reason})`, [], cause);
+  }
+}

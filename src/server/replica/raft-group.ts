@@ -1,0 +1,255 @@
+/**
+ * A group of replicas with a log of its own: Raft on LevelDB, links between the replicas, and the
+ * reconciler that brings the members to the desired ones.
+ */
+import type { IncomingMessage } from 'node:http';
+import { join } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { LevelRaftStorage } from '../../adapters/level/raft-storage.ts';
+import { decodeFrame, encodeFrame } from '../../adapters/peer/frames.ts';
+import { RELAY_PATH } from '../../adapters/peer/peer-relay.ts';
+import { WebSocketPeerLink } from '../../adapters/peer/web-socket-peer-link.ts';
+import { dialReplicaOptions } from '../../adapters/tls/dial.ts';
+import type { LeaderAddress } from '../../adapters/tls/leader-forwarding.ts';
+import {
+  refuseUpgrade,
+  replicaPeerOf,
+  type SecureServer,
+} from '../../adapters/tls/secure-server.ts';
+import type { ErrorCode } from '../../core/model/errors.ts';
+import type { GroupView } from '../../core/model/views/replicas.ts';
+import {
+  type Membership,
+  quorumOf,
+  type Replica,
+  type ReplicaId,
+  votersOf,
+} from '../../core/raft/membership.ts';
+import { MembershipReconciler } from '../../drivers/replica/membership-reconciler.ts';
+import { decodeReport, encodeReport } from '../../drivers/replica/peer-attachment.ts';
+import { RaftLog } from '../../drivers/replica/raft-log.ts';
+import { namedBlobs } from '../../features/artifacts/core/used-blobs.ts';
+import { copyBlobs } from '../../features/artifacts/node/copy-blobs.ts';
+import { systemRandom } from '../random.ts';
+import type { GroupComponents } from './create-group.ts';
+import { RelayedPorts } from './relayed-ports.ts';
+import type { ReplicatedGroup } from './replicated-group.ts';
+
+/** The election timeout grows with the measured round trip, within these limits (ADR 0010). */
+const ELECTION_TIMEOUT_MIN_MS = 150;
+const ELECTION_TIMEOUT_MAX_MS = 3_000;
+/** On demand: the group quiesces after this time without a decision. */
+const QUIET_MS = 1_000;
+
+export interface RaftGroupInit {
+  readonly id: string;
+  readonly directory: string;
+  /** Applies until the log contains a membership. */
+  readonly membership: Membership;
+  readonly leadership: GroupView['leadership'];
+}
+
+type RaftGroupComponents = Omit<GroupComponents, 'store'>;
+
+export class RaftGroup implements ReplicatedGroup {
+  readonly log: RaftLog;
+  readonly #link: WebSocketPeerLink;
+  readonly #ports: RelayedPorts;
+  readonly #reconciler: MembershipReconciler;
+  readonly #components: RaftGroupComponents;
+  readonly #init: RaftGroupInit;
+  #server: SecureServer | null = null;
+
+  constructor(components: RaftGroupComponents, init: RaftGroupInit) {
+    const { clock, logger, identity, core, events } = components;
+    this.#components = components;
+    this.#init = init;
+    this.#link = new WebSocketPeerLink(
+      {
+        ...{ clock, random: systemRandom },
+        warn: (message, details) => logger.warn(details, message),
+        serve: (stream) => this.#server?.serve(stream),
+      },
+      { id: init.id, tls: (peer) => dialReplicaOptions(identity.replica, peer) },
+    );
+    this.#ports = new RelayedPorts({
+      openRelayed: (to) => this.#link.openRelayed(to),
+      onChanged: () => events.emit('peersChanged'),
+    });
+    this.log = this.#createLog();
+    this.#reconciler = new MembershipReconciler(
+      {
+        clock,
+        log: this.log,
+        desired: () => core.state.replicas.values(),
+        holdsArtifacts: (id) => this.#holdsArtifacts(id),
+        onEvent: (message, details) => logger.info(details, message),
+      },
+      init.id,
+    );
+  }
+
+  serve(server: SecureServer, onRejected: (reason: string, subject: string) => void): void {
+    this.#server = server;
+    const replicaOf = (request: IncomingMessage, socket: Duplex): ReplicaId | null => {
+      const peer = replicaPeerOf(request.socket);
+      if (peer !== null && !('refused' in peer)) return peer.id;
+      onRejected(
+        `certificate refused: ${peer ? peer.refused : 'none was shown'}`,
+        request.socket.remoteAddress ?? 'unknown',
+      );
+      refuseUpgrade(socket, 'certificate_refused');
+      return null;
+    };
+    server.onUpgrade('/peer', (request, socket, head) => {
+      const peer = replicaOf(request, socket);
+      if (peer !== null) this.#link.accept(request, socket, head, peer);
+    });
+    server.onUpgrade(RELAY_PATH, (request, socket, head) => {
+      const peer = replicaOf(request, socket);
+      const refuse = (code: ErrorCode) => refuseUpgrade(socket, code);
+      const path = request.url ?? '';
+      if (peer !== null) this.#link.passOn({ path, socket, head, refuse }, peer);
+    });
+  }
+
+  async #holdsArtifacts(id: ReplicaId): Promise<boolean> {
+    const { core, identity, logger } = this.#components;
+    const replica = this.membership.find((one) => one.id === id);
+    const blobs = namedBlobs(core.state);
+    if (!replica || blobs.length === 0) return true;
+    try {
+      await copyBlobs(this.dialUrl(replica), blobs, identity.replica);
+      return true;
+    } catch (error) {
+      const details = { replica: replica.name, problem: String(error) };
+      logger.info(details, 'it votes when it has copied all artifacts');
+      return false;
+    }
+  }
+
+  desiredChanged(): void {
+    this.#reconciler.changed();
+  }
+
+  get membership(): Membership {
+    return this.log.status?.membership ?? this.#init.membership;
+  }
+
+  get leader(): LeaderAddress | null {
+    const { leader } = this.log.status ?? { leader: null };
+    if (leader === null || leader === this.#init.id) return null;
+    return this.membership.find(({ id }) => id === leader) ?? null;
+  }
+
+  get otherVoters(): readonly LeaderAddress[] {
+    const { leader } = this.log.status ?? { leader: null };
+    const voters = this.membership.filter(
+      ({ id, role }) => role === 'voter' && id !== this.#init.id,
+    );
+    return [...voters].sort((a, b) => Number(b.id === leader) - Number(a.id === leader));
+  }
+
+  get isVoter(): boolean {
+    return this.membership.some(({ id, role }) => id === this.#init.id && role === 'voter');
+  }
+
+  get connected(): readonly string[] {
+    return this.membership.filter(({ id }) => this.log.connected.has(id)).map(({ name }) => name);
+  }
+
+  replicaNamed(name: string): LeaderAddress | null {
+    return this.membership.find((replica) => replica.name === name) ?? null;
+  }
+
+  dialUrl({ id, url }: Pick<Replica, 'id' | 'url'>): string {
+    return this.#ports.urlOf(id) ?? url;
+  }
+
+  view(): GroupView {
+    const { status } = this.log;
+    const { membership } = this;
+    const desired = [...this.#components.core.state.replicas.values()];
+    const voters = votersOf(membership);
+    const { relays } = this.#link;
+    const joining = desired.filter(({ id }) => !membership.some((replica) => replica.id === id));
+    return {
+      leadership: this.#init.leadership,
+      term: status?.term ?? 0,
+      leader: membership.find(({ id }) => id === status?.leader)?.name ?? null,
+      paused: status?.isQuiesced ?? false,
+      quorum: voters.filter((id) => this.#isReachable(id)).length >= quorumOf(voters.length),
+      commit: status?.commit ?? 0,
+      replicas: [
+        ...membership.map((replica) => ({
+          ...{ id: replica.id, name: replica.name, url: replica.url, role: replica.role },
+          wanted: desired.find(({ id }) => id === replica.id)?.role ?? null,
+          leads: replica.id === status?.leader,
+          self: replica.id === this.#init.id,
+          connected: this.#isReachable(replica.id),
+          relay: membership.find(({ id }) => id === relays.get(replica.id))?.name,
+          behind: this.#entriesBehind(replica.id),
+        })),
+        ...joining.map(({ id, name, url, role }) => ({
+          ...{ id, name, url, role: null, wanted: role },
+          ...{ leads: false, self: id === this.#init.id, connected: false, behind: null },
+        })),
+      ],
+    };
+  }
+
+  async handOver(): Promise<void> {
+    await this.#reconciler.handOver();
+    this.#reconciler.close();
+  }
+
+  close(): void {
+    this.#ports.update(new Set());
+    this.#reconciler.close();
+  }
+
+  #createLog(): RaftLog {
+    const { clock, logger, core, events, reserve } = this.#components;
+    const { id, directory, membership, leadership } = this.#init;
+    return new RaftLog(
+      {
+        clock,
+        random: systemRandom,
+        storage: new LevelRaftStorage(join(directory, 'log'), (bytes) => reserve.makeRoom(bytes)),
+        link: this.#link,
+        frames: { encode: encodeFrame, decode: decodeFrame },
+        attachment: () =>
+          leadership === 'on-demand' ? encodeReport(core.peerReport(clock.nowMs())) : null,
+        onPeerReport: (replica, attachment) => {
+          const report = decodeReport(attachment);
+          if (report) events.emit('peerReported', replica, report);
+          else logger.warn({ replica }, 'what a replica tells of its children is not valid');
+        },
+        onMembershipChanged: () => events.emit('peersChanged'),
+        onConnectionsChanged: () => {
+          this.#ports.update(new Set(this.#link.relays.keys()));
+          events.emit('peersChanged');
+        },
+      },
+      {
+        ...{ id, membership, leadership },
+        electionTimeoutMinMs: ELECTION_TIMEOUT_MIN_MS,
+        electionTimeoutMaxMs: ELECTION_TIMEOUT_MAX_MS,
+        quietMs: QUIET_MS,
+      },
+    );
+  }
+
+  #isReachable(id: ReplicaId): boolean {
+    const { connected, status } = this.log;
+    return id === this.#init.id || (connected.has(id) && !status?.unresponsive.has(id));
+  }
+
+  /** Null unless this replica leads. */
+  #entriesBehind(id: ReplicaId): number | null {
+    const { status } = this.log;
+    if (status?.role !== 'leader') return null;
+    if (id === this.#init.id) return 0;
+    return Math.max(0, status.lastIndex - (status.matchIndices.get(id) ?? 0));
+  }
+}

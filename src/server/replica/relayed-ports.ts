@@ -1,0 +1,64 @@
+/**
+ * Local ports that lead to replicas which this one reaches only through a relay. Forwarded
+ * requests, artifacts and the uplink of the node in this process take them. So they need not know
+ * of relays, and the certificates are checked as on a direct connection.
+ */
+import type { Duplex } from 'node:stream';
+import { join } from '../../adapters/streams/join.ts';
+import { type Listener, listenLocally } from '../../adapters/streams/listeners.ts';
+import type { ReplicaId } from '../../core/raft/membership.ts';
+
+export interface RelayedPortsComponents {
+  readonly openRelayed: (to: ReplicaId) => Promise<Duplex>;
+  readonly onChanged: () => void;
+}
+
+export class RelayedPorts {
+  readonly #components: RelayedPortsComponents;
+  /** Null: it does not listen yet. */
+  readonly #listeners = new Map<ReplicaId, Listener | null>();
+
+  constructor(components: RelayedPortsComponents) {
+    this.#components = components;
+  }
+
+  /** Null if the replica has no port here. */
+  urlOf(id: ReplicaId): string | null {
+    const listener = this.#listeners.get(id);
+    return listener ? `https://127.0.0.1:${listener.port}` : null;
+  }
+
+  /** Opens ports for these replicas, and closes all others. Open connections stay. */
+  update(relayed: ReadonlySet<ReplicaId>): void {
+    for (const [id, listener] of this.#listeners)
+      if (!relayed.has(id)) {
+        this.#listeners.delete(id);
+        listener?.close();
+      }
+    for (const id of relayed)
+      if (!this.#listeners.has(id)) this.#listen(id).catch(() => this.#listeners.delete(id));
+  }
+
+  async #listen(id: ReplicaId): Promise<void> {
+    this.#listeners.set(id, null);
+    const listener = await listenLocally(
+      { host: '127.0.0.1', port: 0 },
+      (connection) => void this.#connect(connection, id),
+    );
+    if (this.#listeners.get(id) !== null) {
+      listener.close();
+      return;
+    }
+    this.#listeners.set(id, listener);
+    this.#components.onChanged();
+  }
+
+  async #connect(connection: Duplex, id: ReplicaId): Promise<void> {
+    connection.on('error', () => connection.destroy());
+    try {
+      join(connection, await this.#components.openRelayed(id));
+    } catch {
+      connection.destroy();
+    }
+  }
+}

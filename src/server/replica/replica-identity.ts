@@ -1,0 +1,339 @@
+/**
+ * The identity of an orchestrator's replica: one key and two certificates. One certificate is for
+ * its port and the other replicas, the other for the node in its process. A voter also holds the
+ * secrets of the orchestrator, sealed to its key, and signs its own certificates. A learner asks a
+ * voter to sign them (ADR 0012).
+ */
+
+import { createHash, createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
+import * as z from 'zod/mini';
+import { Authority, makeAuthority } from '../../adapters/tls/authority.ts';
+import { makeCertificateRequest, makeKey } from '../../adapters/tls/certificate-request.ts';
+import type { ChildIdentity } from '../../adapters/tls/dial.ts';
+import {
+  checkNotExpired,
+  publicKeyFingerprint,
+  validityOf,
+} from '../../adapters/tls/fingerprint.ts';
+import { openSealed, sealFor } from '../../adapters/tls/sealing.ts';
+import { coversNames } from '../../adapters/tls/server-names.ts';
+import { VoterCipher } from '../../adapters/tls/voter-cipher.ts';
+import { parseJson } from '../../core/base/parse-json.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import {
+  type IssuedCertificates,
+  type SealedSecrets,
+  sealedSchema,
+} from '../../core/model/messages/join.ts';
+import { renewAtMs } from '../../core/model/messages/renewal.ts';
+import type { Store } from '../../ports/store.ts';
+import { readText, writeText } from '../documents.ts';
+import {
+  parentIdentitySchema,
+  readParentIdentity,
+  removeParentIdentity,
+  writeParentIdentity,
+} from '../membership.ts';
+
+export const CA = 'ca.pem';
+const KEY = 'replica-key.pem';
+const CERTIFICATE = 'replica.pem';
+const NODE_CERTIFICATE = 'node.pem';
+const SECRETS = 'authority.sealed';
+
+/** On disk, `parent` is null: that part has files of its own (membership.ts). */
+const secretsSchema = z.object({ caKeyPem: z.string(), parent: z.nullable(parentIdentitySchema) });
+type Secrets = z.output<typeof secretsSchema>;
+
+export interface ReplicaIdentityInit {
+  readonly id: string;
+  readonly name: string;
+  /** Host names and addresses of the port. */
+  readonly serverNames: readonly string[];
+  readonly lifetimeMs: number | undefined;
+}
+
+export class ReplicaIdentity {
+  readonly #store: Store;
+  readonly #init: ReplicaIdentityInit;
+  readonly #keyPem: string;
+  readonly #caPem: string;
+  #issued: IssuedCertificates | null;
+  #authority: Authority | null;
+  #caKeyPem: string | null = null;
+  #cipher: VoterCipher | null = null;
+
+  private constructor(
+    store: Store,
+    init: ReplicaIdentityInit,
+    parts: {
+      keyPem: string;
+      caPem: string;
+      issued: IssuedCertificates | null;
+      caKeyPem: string | null;
+    },
+  ) {
+    this.#store = store;
+    this.#init = init;
+    this.#keyPem = parts.keyPem;
+    this.#caPem = parts.caPem;
+    this.#issued = parts.issued;
+    this.#caKeyPem = parts.caKeyPem;
+    const { caPem, caKeyPem } = parts;
+    this.#authority = caKeyPem === null ? null : new Authority({ caPem, caKeyPem });
+  }
+
+  /** Reads the identity from disk. At the first start of an orchestrator, creates an authority. */
+  static async open(
+    store: Store,
+    init: ReplicaIdentityInit,
+    nowMs: number,
+  ): Promise<ReplicaIdentity> {
+    const keyPem = await readReplicaKey(store);
+    const [caPem, certificatePem, nodeCertificatePem] = await Promise.all(
+      [CA, CERTIFICATE, NODE_CERTIFICATE].map((name) => readText(store, name)),
+    );
+    const issued =
+      certificatePem && nodeCertificatePem ? { certificatePem, nodeCertificatePem } : null;
+    const identity =
+      caPem == null
+        ? await ReplicaIdentity.#create(store, init, keyPem, nowMs)
+        : new ReplicaIdentity(store, init, {
+            keyPem,
+            caPem,
+            issued,
+            caKeyPem: await readCaKey(store, keyPem),
+          });
+    if (identity.#issued === null && identity.#authority === null)
+      throw new CodedError(
+        'data_dir_corrupt',
+        `${CERTIFICATE} is missing, and no authority is here to sign another`,
+      );
+    if (identity.#authority !== null && !identity.#isFresh(nowMs)) await identity.renew(nowMs);
+    return identity;
+  }
+
+  static async #create(
+    store: Store,
+    init: ReplicaIdentityInit,
+    keyPem: string,
+    nowMs: number,
+  ): Promise<ReplicaIdentity> {
+    const { caPem, caKeyPem } = await makeAuthority(nowMs);
+    // The certificate is written last. Without it, the rest was never used.
+    await writeSecrets(store, keyPem, caKeyPem);
+    await writeText(store, CA, caPem);
+    return new ReplicaIdentity(store, init, { keyPem, caPem, issued: null, caKeyPem });
+  }
+
+  get caPem(): string {
+    return this.#caPem;
+  }
+
+  /** Null on a learner, and on a new voter until it has fetched the secrets. */
+  get authority(): Authority | null {
+    return this.#authority;
+  }
+
+  /** Throws `unavailable` if this replica does not hold the authority. */
+  get signer(): Authority {
+    if (this.#authority) return this.#authority;
+    throw new CodedError('unavailable', 'this replica does not hold the authority; voters do');
+  }
+
+  /** Seals the secrets of services. Null if this replica does not hold the authority. */
+  get cipher(): VoterCipher | null {
+    if (this.#caKeyPem === null) return null;
+    this.#cipher ??= new VoterCipher(this.#caKeyPem);
+    return this.#cipher;
+  }
+
+  /** For the port and the other replicas. */
+  get replica(): ChildIdentity {
+    return {
+      caPem: this.#caPem,
+      keyPem: this.#keyPem,
+      certificatePem: this.#certificates.certificatePem,
+    };
+  }
+
+  /** For the node in this process. */
+  get node(): ChildIdentity {
+    return {
+      caPem: this.#caPem,
+      keyPem: this.#keyPem,
+      certificatePem: this.#certificates.nodeCertificatePem,
+    };
+  }
+
+  get publicKeyFingerprint(): string {
+    return publicKeyFingerprint(new X509Certificate(this.#certificates.certificatePem));
+  }
+
+  get validity() {
+    return validityOf(this.#certificates.certificatePem);
+  }
+
+  get request(): { readonly csrPem: string; readonly serverNames: readonly string[] } {
+    return {
+      csrPem: makeCertificateRequest(this.#keyPem, this.#init.name),
+      serverNames: this.#init.serverNames,
+    };
+  }
+
+  /** Without the authority, `askVoter` requests the new certificates from a voter. */
+  async renew(
+    nowMs: number,
+    askVoter?: (request: ReplicaIdentity['request']) => Promise<IssuedCertificates>,
+  ): Promise<void> {
+    const { id, name, lifetimeMs } = this.#init;
+    const { request } = this;
+    // A machine that boots in 1970 with a new address must not sign an expired certificate.
+    const signedAtMs = Math.max(nowMs, this.#issued ? this.validity.issuedAtMs : 0);
+    const own = { ...request, id, name, nowMs: signedAtMs, lifetimeMs };
+    const issued = this.#authority
+      ? await issueCertificates(this.#authority, own)
+      : await (
+          askVoter ?? (() => Promise.reject(new CodedError('unavailable', 'no voter can be asked')))
+        )(request);
+    checkNotExpired(issued.certificatePem, nowMs);
+    await storeCertificates(this.#store, issued);
+    this.#issued = issued;
+  }
+
+  /** For a new voter: the key of the authority, and the orchestrator's identity at its parent. */
+  async sealSecretsFor(publicKeyPem: string): Promise<SealedSecrets> {
+    if (this.#caKeyPem === null)
+      throw new CodedError('unavailable', 'this replica does not hold the authority; voters do');
+    const secrets: Secrets = {
+      caKeyPem: this.#caKeyPem,
+      parent: await readParentIdentity(this.#store),
+    };
+    return sealFor(publicKeyPem, JSON.stringify(secrets));
+  }
+
+  /** With the secrets of another voter, this replica can sign and can connect to the parent. */
+  async takeSecrets(sealed: SealedSecrets): Promise<void> {
+    const { caKeyPem, parent } = readSecrets(openSealed(this.#keyPem, sealed));
+    if (parent) await writeParentIdentity(this.#store, parent);
+    this.#authority = new Authority({ caPem: this.#caPem, caKeyPem });
+    this.#caKeyPem = caKeyPem;
+    await writeSecrets(this.#store, this.#keyPem, caKeyPem);
+  }
+
+  /**
+   * For a replica that is no voter any more. Copies may exist: see docs/explanations/security.md.
+   */
+  async dropSecrets(): Promise<void> {
+    this.#authority = null;
+    this.#caKeyPem = null;
+    await removeParentIdentity(this.#store);
+    await this.#store.remove(SECRETS);
+  }
+
+  get #certificates(): IssuedCertificates {
+    if (this.#issued) return this.#issued;
+    throw new CodedError('data_dir_corrupt', `${CERTIFICATE} is missing`);
+  }
+
+  #isFresh(nowMs: number): boolean {
+    if (this.#issued === null) return false;
+    const { certificatePem } = this.#issued;
+    const isPaired = new X509Certificate(certificatePem).checkPrivateKey(
+      createPrivateKey(this.#keyPem),
+    );
+    const isDue = renewAtMs(validityOf(certificatePem), 0) <= nowMs;
+    return isPaired && !isDue && coversNames(certificatePem, this.#init.serverNames);
+  }
+}
+
+/** Signs both certificates of a replica. */
+export async function issueCertificates(
+  authority: Authority,
+  input: {
+    readonly csrPem: string;
+    readonly id: string;
+    readonly name: string;
+    readonly serverNames: readonly string[];
+    readonly nowMs: number;
+    readonly lifetimeMs: number | undefined;
+  },
+): Promise<IssuedCertificates> {
+  const { csrPem, id, name, serverNames, nowMs } = input;
+  const lifetime = input.lifetimeMs === undefined ? {} : { lifetimeMs: input.lifetimeMs };
+  return {
+    certificatePem: await authority.signReplica({
+      csrPem,
+      id,
+      name,
+      serverNames,
+      nowMs,
+      ...lifetime,
+    }),
+    nodeCertificatePem: await authority.signChild({
+      csrPem,
+      name,
+      kind: 'node',
+      nowMs,
+      ...lifetime,
+    }),
+  };
+}
+
+/** The id of a replica that joins others. A new data directory has a new key, and so a new id. */
+export function replicaIdOf(keyPem: string): string {
+  const key = createPublicKey(keyPem).export({ type: 'spki', format: 'der' });
+  return createHash('sha256').update(key).digest('hex').slice(0, 16);
+}
+
+/** Creates the key at the first start. */
+export async function readReplicaKey(store: Store): Promise<string> {
+  const stored = await readText(store, KEY);
+  if (stored !== null) return stored;
+  const keyPem = await makeKey();
+  await writeText(store, KEY, keyPem);
+  return keyPem;
+}
+
+/** For a replica whose key the others know already. */
+export function writeReplicaKey(store: Store, keyPem: string): Promise<void> {
+  return writeText(store, KEY, keyPem);
+}
+
+async function storeCertificates(store: Store, issued: IssuedCertificates): Promise<void> {
+  await writeText(store, NODE_CERTIFICATE, issued.nodeCertificatePem);
+  await writeText(store, CERTIFICATE, issued.certificatePem);
+}
+
+/**
+ * Stores the answer to a joining replica. The certificate of the authority is written last, because
+ * it says that the replica has joined.
+ */
+export async function storeJoined(
+  store: Store,
+  issued: IssuedCertificates,
+  caPem: string,
+): Promise<void> {
+  await storeCertificates(store, issued);
+  await writeText(store, CA, caPem);
+}
+
+/** Null if this data directory does not contain the key of the authority. */
+export async function readCaKey(store: Store, keyPem: string): Promise<string | null> {
+  const text = await readText(store, SECRETS);
+  if (text === null) return null;
+  const sealed = sealedSchema.safeParse(parseJson(text));
+  if (!sealed.success) throw new CodedError('data_dir_corrupt', SECRETS);
+  return readSecrets(openSealed(keyPem, sealed.data)).caKeyPem;
+}
+
+function readSecrets(text: string): Secrets {
+  const secrets = secretsSchema.safeParse(parseJson(text));
+  if (secrets.success) return secrets.data;
+  throw new CodedError('data_dir_corrupt', SECRETS);
+}
+
+function writeSecrets(store: Store, keyPem: string, caKeyPem: string): Promise<void> {
+  const secrets: Secrets = { caKeyPem, parent: null };
+  return writeText(store, SECRETS, JSON.stringify(sealFor(keyPem, JSON.stringify(secrets))));
+}

@@ -1,0 +1,234 @@
+/**
+ * Keeps a replica's duties to its group, besides the log. A voter fetches the secrets of the
+ * orchestrator from another voter, a learner deletes them, and each replica reports its address. It
+ * checks them after each change, and retries until they are done.
+ */
+import type { X509Certificate } from 'node:crypto';
+import * as z from 'zod/mini';
+import { call } from '../../adapters/tls/call.ts';
+import { publicKeyFingerprint } from '../../adapters/tls/fingerprint.ts';
+import type { LeaderAddress } from '../../adapters/tls/leader-forwarding.ts';
+import { replicaPeerOf } from '../../adapters/tls/secure-server.ts';
+import { must } from '../../core/base/assert.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { withFeatures } from '../../core/model/features.ts';
+import {
+  type IssuedCertificates,
+  issuedCertificatesSchema,
+  sealedSchema,
+} from '../../core/model/messages/join.ts';
+import type { ReplicaPeer } from '../../core/model/views/replicas.ts';
+import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { OrchestratorListener } from '../orchestrator/orchestrator-listener.ts';
+import type { ParentConnection } from '../orchestrator/parent-connection.ts';
+import type { ReplicaEvents } from '../orchestrator/replica-events.ts';
+import type { Subsystem } from '../subsystem.ts';
+import type { ReplicaIdentity } from './replica-identity.ts';
+import type { ReplicatedGroup } from './replicated-group.ts';
+
+const RETRY_MS = 1_000;
+
+export interface ReplicaMaintenanceComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly identity: ReplicaIdentity;
+  readonly core: Pick<Orchestrator, 'state'>;
+  readonly driver: Pick<OrchestratorDriver, 'submit'>;
+  readonly group: ReplicatedGroup;
+  readonly events: ReplicaEvents;
+  readonly parent: ParentConnection;
+  readonly port: Pick<OrchestratorListener, 'url'>;
+}
+
+export class ReplicaMaintenance implements Subsystem {
+  readonly #components: ReplicaMaintenanceComponents;
+  readonly #id: string;
+  readonly #software: string;
+  /** The leader that this replica has announced itself to. Earlier releases store no version. */
+  #announcedTo: string | null = null;
+  #isBusy = false;
+  #isStopped = false;
+  #cancelTimer: () => void = () => undefined;
+  #loggedProblem = '';
+
+  /** `id`: the id of this replica. */
+  constructor(components: ReplicaMaintenanceComponents, id: string, version: string) {
+    this.#components = components;
+    this.#id = id;
+    this.#software = withFeatures(version);
+  }
+
+  start(): void {
+    const { events } = this.#components;
+    events.on('groupChanged', () => this.#check());
+    events.on('stateChanged', () => this.#check());
+    this.#check();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelTimer();
+  }
+
+  /** Requests new certificates from a voter. A learner cannot sign its own. */
+  requestCertificates(request: ReplicaIdentity['request']): Promise<IssuedCertificates> {
+    return this.#askVoters('/v1/replicas/renew', request, issuedCertificatesSchema);
+  }
+
+  #check(): void {
+    if (this.#isBusy || this.#isStopped || !this.#isDue()) return;
+    this.#cancelTimer();
+    this.#isBusy = true;
+    this.#fulfil()
+      .then(
+        () => {
+          this.#loggedProblem = '';
+        },
+        (error: unknown) => this.#logOnce(error instanceof Error ? error.message : String(error)),
+      )
+      .finally(() => {
+        this.#isBusy = false;
+        if (!this.#isStopped && this.#isDue())
+          this.#cancelTimer = this.#components.clock.startTimer(RETRY_MS, () => this.#check());
+      });
+  }
+
+  #logOnce(problem: string): void {
+    if (problem !== this.#loggedProblem)
+      this.#components.logger.warn({ problem }, 'a duty towards the other replicas waits');
+    this.#loggedProblem = problem;
+  }
+
+  #isDue(): boolean {
+    return this.#lacksSecrets() || this.#hasNeedlessSecrets() || this.#isAnnouncementDue();
+  }
+
+  #lacksSecrets(): boolean {
+    const { identity, group, parent } = this.#components;
+    return group.isVoter && (identity.authority === null || parent.lacksIdentity);
+  }
+
+  #hasNeedlessSecrets(): boolean {
+    const { identity, group } = this.#components;
+    return identity.authority !== null && group.log.status !== null && !group.isVoter;
+  }
+
+  /** Whether the log lacks anything that this replica announces. */
+  #isAnnouncementDue(): boolean {
+    const { core, port } = this.#components;
+    const record = core.state.replicas.get(this.#id);
+    if (record === undefined || port.url === null) return false;
+    if (record.holdsAuthority !== this.#holdsAuthority()) return true;
+    const isNewVersion = record.software !== this.#software;
+    return record.url !== port.url || (isNewVersion && this.#announcedTo !== this.#leader());
+  }
+
+  /** Undefined outside a formed cluster, where operators choose the voters. */
+  #holdsAuthority(): boolean | undefined {
+    const { core, identity } = this.#components;
+    return core.state.formations.own ? identity.authority !== null : undefined;
+  }
+
+  #leader(): string {
+    return this.#components.group.leader?.id ?? this.#id;
+  }
+
+  async #fulfil(): Promise<void> {
+    const { identity, parent, logger } = this.#components;
+    if (this.#lacksSecrets()) {
+      const secrets = await this.#askVoters('/v1/replicas/secrets', undefined, sealedSchema);
+      await identity.takeSecrets(secrets);
+      await parent.start();
+      logger.info({}, 'this replica holds the authority now: it signs for members');
+    }
+    if (this.#hasNeedlessSecrets() && (await this.#doesAnotherVoterHoldSecrets())) {
+      await identity.dropSecrets();
+      logger.info({}, 'this replica is no voter any more: it has dropped the authority');
+    }
+    if (this.#isAnnouncementDue()) await this.#announce();
+  }
+
+  async #announce(): Promise<void> {
+    const { group, driver, port } = this.#components;
+    const leader = this.#leader();
+    const announcement = {
+      ...{ url: must(port.url, 'an open port'), software: this.#software },
+      holdsAuthority: this.#holdsAuthority(),
+    };
+    if (group.log.status?.role === 'leader')
+      await driver.submit({ type: 'moveReplica', id: this.#id, ...announcement });
+    else if (group.leader) await this.#ask(group.leader, '/v1/replicas/move', announcement);
+    else {
+      group.log.wantLeadership(); // on demand: then the next attempt finds a leader
+      throw new CodedError('no_quorum');
+    }
+    this.#announcedTo = leader;
+  }
+
+  /**
+   * The last copy must not be deleted. A voter that holds the secrets refuses them to this replica.
+   * One that lacks them answers `unavailable` instead.
+   */
+  async #doesAnotherVoterHoldSecrets(): Promise<boolean> {
+    for (const voter of this.#components.group.otherVoters) {
+      try {
+        await this.#ask(voter, '/v1/replicas/secrets', undefined);
+      } catch (error) {
+        if (
+          error instanceof CodedError &&
+          (error.code === 'forbidden' || error.code === 'not_a_member')
+        )
+          return true;
+      }
+    }
+    return false;
+  }
+
+  /** Returns the first valid answer. */
+  async #askVoters<T extends z.core.$ZodType>(
+    path: string,
+    body: unknown,
+    schema: T,
+  ): Promise<z.output<T>> {
+    let problem: unknown = new CodedError(
+      'unavailable',
+      'there is no other voter that could be asked',
+    );
+    for (const voter of this.#components.group.otherVoters) {
+      try {
+        return z.parse(schema, await this.#ask(voter, path, body));
+      } catch (error) {
+        problem = error;
+      }
+    }
+    throw problem;
+  }
+
+  #ask(replica: LeaderAddress, path: string, body: unknown): Promise<unknown> {
+    const { group, identity } = this.#components;
+    const [url, trust] = [group.dialUrl(replica), identity.replica];
+    return call({ url, method: 'POST', path, trust, body: body ?? {} });
+  }
+}
+
+/**
+ * The replica that the certificate of a connection belongs to, with its public key. Null without a
+ * certificate.
+ */
+export function replicaPeerWithKey(
+  socket: unknown,
+): ReplicaPeer | { readonly refused: string } | null {
+  const peer = replicaPeerOf(socket);
+  if (peer === null || 'refused' in peer) return peer;
+  const certificate = (
+    socket as { getPeerX509Certificate(): X509Certificate }
+  ).getPeerX509Certificate();
+  return {
+    ...peer,
+    publicKeyPem: certificate.publicKey.export({ type: 'spki', format: 'pem' }).toString(),
+    publicKeyFingerprint: publicKeyFingerprint(certificate),
+  };
+}

@@ -1,0 +1,54 @@
+/**
+ * The replicas of an orchestrator: their shared log, their members and their leader. There are two
+ * implementations: raft-group.ts, with a log of its own and links between the replicas, and
+ * etcd-group.ts, with the log in an existing etcd.
+ */
+import type { LeaderAddress } from '../../adapters/tls/leader-forwarding.ts';
+import type { SecureServer } from '../../adapters/tls/secure-server.ts';
+import type { GroupView } from '../../core/model/views/replicas.ts';
+import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';
+import type { Log } from '../../ports/log.ts';
+
+export interface ReplicatedLog extends Log {
+  /** Null before the log is open. */
+  readonly status: { readonly role: string } | null;
+  /** The other replicas that this one is connected with. */
+  readonly connected: ReadonlySet<ReplicaId>;
+  /**
+   * Resolves with true once every entry that was committed at the time of the call has been
+   * delivered. Resolves with false if this replica does not lead any more.
+   */
+  confirmRead(): Promise<boolean>;
+  /** On demand: starts an election if no replica leads. Standing: wakes an idle group. */
+  wantLeadership(): void;
+  /** On demand: sends the report of this replica's children to the leader. */
+  reportToLeader(options: { readonly whileQuiesced: boolean }): void;
+  /** On demand: asks the other replicas for their reports. */
+  requestReports(): void;
+}
+
+export interface ReplicatedGroup {
+  readonly log: ReplicatedLog;
+  readonly membership: Membership;
+  /** Null if the leader is unknown or is this replica. */
+  readonly leader: LeaderAddress | null;
+  /** The voters except this replica, the leader first. */
+  readonly otherVoters: readonly LeaderAddress[];
+  readonly isVoter: boolean;
+  /** The names of the replicas that this one is connected with. */
+  readonly connected: readonly string[];
+  replicaNamed(name: string): LeaderAddress | null;
+  /** Where this replica connects to another one. `url` is for others. */
+  dialUrl(replica: Pick<Replica, 'id' | 'url'>): string;
+  view(): GroupView;
+  /** Accepts the other replicas at `/peer` of the TLS port. */
+  serve(server: SecureServer, onRejected: (reason: string, subject: string) => void): void;
+  /** Call it when the desired replicas may have changed. */
+  desiredChanged(): void;
+  /**
+   * Transfers the leadership before this replica stops, so that the group need not wait for an
+   * election. The members stay as they are from then on.
+   */
+  handOver(): Promise<void>;
+  close(): void;
+}

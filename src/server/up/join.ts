@@ -1,0 +1,97 @@
+/**
+ * Joins an orchestrator: as a worker, as a cluster, or as a replica. Start scripts repeat their
+ * options, so a node that has joined with the same token does not join again. Another token means
+ * that it should: for example, the node was removed.
+ */
+import { serverNames } from '../../adapters/tls/server-names.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { parseToken } from '../../core/model/token.ts';
+import type { ReplicaRole } from '../../core/model/views/replicas.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Store } from '../../ports/store.ts';
+import { join } from '../membership.ts';
+import { checkShared } from '../replica/log.ts';
+import { readReplicaKey, storeJoined } from '../replica/replica-identity.ts';
+import { parseListen, portUrl } from './listen.ts';
+import { optional, type Profile } from './profile.ts';
+
+interface JoinComponents {
+  readonly store: Store;
+  readonly clock: Clock;
+}
+
+interface JoinTarget {
+  readonly url: string;
+  readonly token: string | undefined;
+}
+
+/** Returns the parent for the profile. */
+export async function joinParent(
+  { store, clock }: JoinComponents,
+  { name, orchestrates, parent }: Profile,
+  { url, token }: JoinTarget,
+): Promise<Profile['parent']> {
+  if (parent !== null && (token === undefined || hasJoinedWith(parent, url, token))) return parent;
+  if (token === undefined) throw tokenMissing(url, orchestrates ? 'cluster' : 'worker');
+  const kind = orchestrates ? 'cluster' : 'node';
+  const joined = await join(store, { url, token, name, kind, nowMs: clock.nowMs() });
+  return {
+    url: joined.url,
+    name: joined.name,
+    joinedWith: idOf(token),
+    ...optional('broker', joined.broker),
+    ...optional('isFree', joined.isFree),
+  };
+}
+
+interface ReplicaJoinTarget extends JoinTarget {
+  readonly role: ReplicaRole;
+  /** See `JoinInput`. */
+  readonly caFingerprint?: string | undefined;
+}
+
+export async function joinAsReplica(
+  { store, clock }: JoinComponents,
+  profile: Profile,
+  { caFingerprint, role, token, url: at }: ReplicaJoinTarget,
+): Promise<Profile> {
+  const { uid: id, name, works, group } = profile;
+  if (group && (token === undefined || group.joinedWith === idOf(token))) return profile;
+  if (token === undefined) throw tokenMissing(at, role);
+  const { joinGroup } = await import('../../adapters/tls/join-client.ts');
+  const answer = await joinGroup({
+    ...{ at, caFingerprint, token, id, name, role, works },
+    keyPem: await readReplicaKey(store),
+    url: portUrl(profile, parseListen(profile.listen).port),
+    serverNames: [...serverNames(profile.advertise)],
+    nowMs: clock.nowMs(),
+  });
+  checkShared(answer.log, profile.log);
+  await storeJoined(store, answer, answer.caPem);
+  return {
+    ...profile,
+    ...optional('broker', answer.broker ?? profile.broker),
+    leadership: answer.leadership,
+    group: { name: answer.orchestratorName, joinedWith: idOf(token), replicas: answer.group },
+  };
+}
+
+function hasJoinedWith(
+  parent: NonNullable<Profile['parent']>,
+  url: string,
+  token: string,
+): boolean {
+  if (parent.url !== url) return false;
+  return parent.joinedWith === undefined || parent.joinedWith === idOf(token);
+}
+
+function idOf(token: string): string {
+  const parsed = parseToken(token);
+  return parsed.ok ? parsed.value.id : '';
+}
+
+function tokenMissing(url: string, role: string): CodedError {
+  return new CodedError('invalid_request', `joining ${url} needs a token`, [
+    { field: '--token-file', message: `make one there: tendril token create --role ${role}` },
+  ]);
+}

@@ -1,0 +1,87 @@
+/**
+ * The settings of a log in etcd: the options `--log etcd://...` and `--log-*`, and their stored
+ * form.
+ */
+import { resolve } from 'node:path';
+import * as z from 'zod/mini';
+import { parseEtcdAddress } from '../../adapters/etcd/address.ts';
+import { CodedError } from '../../core/model/errors.ts';
+
+export const logSettingsSchema = z.object({
+  address: z.string(),
+  /** Files, with their absolute paths. */
+  ca: z.optional(z.string()),
+  certificate: z.optional(z.string()),
+  key: z.optional(z.string()),
+  user: z.optional(z.string()),
+  passwordFile: z.optional(z.string()),
+});
+export type LogSettings = z.output<typeof logSettingsSchema>;
+
+export interface LogFlags {
+  readonly log?: string;
+  readonly logCa?: string;
+  readonly logCert?: string;
+  readonly logKey?: string;
+  readonly logUser?: string;
+  readonly logPasswordFile?: string;
+}
+
+/** Returns undefined without `--log`. Throws `invalid_request`. */
+export function parseLogFlags(flags: LogFlags): LogSettings | undefined {
+  const { log: address, logUser: user } = flags;
+  const files = {
+    ca: flags.logCa,
+    certificate: flags.logCert,
+    key: flags.logKey,
+    passwordFile: flags.logPasswordFile,
+  };
+  const details = Object.entries({ ...files, user }).filter(
+    (entry): entry is [string, string] => entry[1] !== undefined,
+  );
+  if (address === undefined) {
+    if (details.length > 0)
+      throw new CodedError(
+        'invalid_request',
+        'how to reach a log says nothing without --log etcd://...',
+      );
+    return undefined;
+  }
+  const { secure } = parseEtcdAddress(address);
+  const pairs = [
+    ['--log-cert', files.certificate, '--log-key', files.key],
+    ['--log-user', user, '--log-password-file', files.passwordFile],
+  ] as const;
+  for (const [one, first, other, second] of pairs)
+    if ((first === undefined) !== (second === undefined))
+      throw new CodedError('invalid_request', `${one} and ${other} go together`);
+  if (!secure && (files.ca !== undefined || files.certificate !== undefined))
+    throw new CodedError('invalid_request', `--log ${address} is without TLS: etcds:// is with it`);
+  return {
+    address,
+    ...Object.fromEntries(
+      details.map(([name, value]) => [name, name === 'user' ? value : resolve(value)]),
+    ),
+  };
+}
+
+/** The log of an orchestrator cannot move. Only its address and credentials can change. */
+export function settleLog(
+  requested: LogSettings | undefined,
+  stored: { readonly isFirstStart: boolean; readonly log: LogSettings | undefined },
+): LogSettings | undefined {
+  if (stored.isFirstStart || requested === undefined) return requested ?? stored.log;
+  if (stored.log === undefined)
+    throw new CodedError(
+      'conflict',
+      'this data directory has its log in it; one in etcd needs another --data-dir',
+    );
+  const storedName = parseEtcdAddress(stored.log.address).name;
+  const { name } = parseEtcdAddress(requested.address);
+  if (storedName !== name)
+    throw new CodedError(
+      'conflict',
+      `the log of this data directory is "${storedName}", not "${name}"`,
+    );
+  return requested;
+}

@@ -1,0 +1,121 @@
+/** The settings of a node, stored in its data directory. */
+import * as z from 'zod/mini';
+import { CodedError } from '../../core/model/errors.ts';
+import { labelsSchema } from '../../core/model/labels.ts';
+import { MEASURED_RESOURCES } from '../../core/model/spec/self-organising.ts';
+import { nameSchema, PLACEMENT_POLICIES, positionSchema } from '../../core/model/spec/service.ts';
+import { LEADERSHIP_MODES, REPLICA_ROLES } from '../../core/model/views/replicas.ts';
+import type { Store } from '../../ports/store.ts';
+import { dnsSettingsSchema } from '../../services/self-organising/node/dns-settings.ts';
+import { readText, writeText } from '../documents.ts';
+import { logSettingsSchema } from './log-settings.ts';
+import { oidcSettingsSchema } from './oidc-settings.ts';
+
+/** The values of `--isolation`. */
+export const ISOLATIONS = ['required', 'optional'] as const;
+export type IsolationMode = (typeof ISOLATIONS)[number];
+
+const profileSchema = z.object({
+  /** Marks the instances of this node, as another node may run on the same machine. */
+  uid: z.string().check(z.regex(/^[0-9a-f]{16}$/)),
+  name: nameSchema,
+  /** Whether it is the orchestrator of a cluster, or of the root. */
+  orchestrates: z.boolean(),
+  /** Whether it runs work. */
+  works: z.boolean(),
+  /** The orchestrator that the node has joined, and the id of the token that it used. */
+  parent: z.nullable(
+    z.object({
+      url: z.string(),
+      name: z.string(),
+      broker: z.optional(z.string()),
+      joinedWith: z.optional(z.string()),
+      /** Whether this node is in the pool of the orchestrator, and gets no work. */
+      isFree: z.optional(z.boolean()),
+    }),
+  ),
+  /** For a node in a formed cluster: the first number of its formation, and its orchestrator. */
+  formation: z.optional(z.int()),
+  orchestratorName: z.optional(nameSchema),
+  /** Only for orchestrators. */
+  leadership: z.optional(z.enum(LEADERSHIP_MODES)),
+  /** The group that a replica has joined. Applies until its own log contains a membership. */
+  group: z.optional(
+    z.object({
+      /** The name of the orchestrator. */
+      name: z.string(),
+      joinedWith: z.string(),
+      replicas: z.array(
+        z.object({
+          id: z.string(),
+          name: z.string(),
+          url: z.string(),
+          role: z.enum(REPLICA_ROLES),
+        }),
+      ),
+    }),
+  ),
+  /** Only for an orchestrator with its log outside its data directory. */
+  log: z.optional(logSettingsSchema),
+  listen: z.string(),
+  advertise: z.array(z.string()),
+  /** Where children and other replicas reach an orchestrator, if not at `listen`. */
+  publicUrl: z.optional(z.string()),
+  /** An external broker for the uplinks of an orchestrator's children. */
+  broker: z.optional(z.string()),
+  /** Only for an orchestrator that answers DNS questions. */
+  dns: z.optional(dnsSettingsSchema),
+  /** Only for an orchestrator whose users sign in with OpenID Connect. */
+  oidc: z.optional(oidcSettingsSchema),
+  /** A file with the positions of users. Its absolute path. */
+  userPositions: z.optional(z.string()),
+  policy: z.enum(PLACEMENT_POLICIES),
+  /** The absolute path of the operator's policy module. */
+  policyModule: z.optional(z.string()),
+  labels: labelsSchema,
+  position: z.optional(positionSchema),
+  /** A file with the position of a machine that moves. */
+  positionFrom: z.optional(z.string()),
+  address: z.optional(z.string()),
+  /** Where it accepts connections of services from other nodes. 0 or missing: nowhere. */
+  peerPort: z.optional(z.int()),
+  /** The weights of the load of this machine. */
+  load: z.optional(z.object({ cpu: z.number(), memory: z.number() })),
+  /** A file with the load, for experiments. */
+  loadFrom: z.optional(z.string()),
+  /** Limits in percent that differ from the default. */
+  overload: z.optional(z.partialRecord(z.enum(MEASURED_RESOURCES), z.number())),
+  /** Devices that the operator has named. */
+  devices: z.optional(z.array(z.object({ kind: z.string(), path: z.string() }))),
+  cpu: z.optional(z.number()),
+  memory: z.optional(z.number()),
+  /** Whether a service may run with the rights of tendril. */
+  isolation: z.optional(z.enum(ISOLATIONS)),
+});
+/** Kept between starts, so that a restart needs no options. */
+export type Profile = z.output<typeof profileSchema>;
+
+/** For object literals: leaves a property out if its value is undefined. */
+export function optional<K extends string, V>(key: K, value: V | undefined): { [P in K]?: V } {
+  return (value === undefined ? {} : { [key]: value }) as { [P in K]?: V };
+}
+
+/** An orchestrator has the name of its first replica, unless it was formed. */
+export function orchestratorName(profile: Profile): string {
+  return profile.group?.name ?? profile.orchestratorName ?? profile.name;
+}
+
+const PROFILE = 'node.json';
+export async function readProfile(store: Store): Promise<Profile | null> {
+  const text = await readText(store, PROFILE);
+  if (text === null) return null;
+  try {
+    return profileSchema.parse(JSON.parse(text));
+  } catch (cause) {
+    throw new CodedError('data_dir_corrupt', PROFILE, [], cause);
+  }
+}
+
+export function writeProfile(store: Store, profile: Profile): Promise<void> {
+  return writeText(store, PROFILE, `${JSON.stringify(profile, null, 2)}\n`);
+}

@@ -1,0 +1,71 @@
+/** Runs a node with the given settings, as an orchestrator or as a worker. */
+import type { Formation } from '../../features/micro-clouds/core/formation.ts';
+import type { ClusterListener } from '../../features/micro-clouds/node/cluster-listener.ts';
+import type { Upgrader } from '../../features/upgrades/node/upgrader.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { Store } from '../../ports/store.ts';
+import type { InstanceHome, RunningAgent } from '../worker/agent.ts';
+import { startWorker } from '../worker/worker.ts';
+import { isAnyAddress, parseListen } from './listen.ts';
+import type { Profile } from './profile.ts';
+
+export interface NodeComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly store: Store;
+}
+
+export interface NodeSettings {
+  readonly profile: Profile;
+  readonly directory: string;
+  readonly machine: InstanceHome;
+  /** For a member of a formed cluster. */
+  readonly cluster?: ClusterListener | undefined;
+  /** The cluster that the node founds. */
+  readonly formation?: Formation | undefined;
+  readonly software: string;
+  /** The same one at each call. */
+  readonly openUpgrader: () => Promise<Upgrader>;
+  readonly dockerHost: string | undefined;
+  readonly certificateLifetimeMs: number | undefined;
+  /** The node cannot go on. The process should end. */
+  readonly onFailure: (error: Error) => void;
+}
+
+export interface NodeParts {
+  readonly runtimes: RunningAgent['runtimes'];
+  /** How to reach the API of an orchestrator. Null on a worker. */
+  readonly api: {
+    readonly url: string;
+    /** Null on a replica that has joined others: its users have tokens from there. */
+    readonly token: string | null;
+    readonly caPem: string;
+  } | null;
+  /** Whether the orchestrator refuses this worker. */
+  readonly isRefused: boolean;
+  stop(): Promise<void>;
+}
+
+export async function runNode(
+  components: NodeComponents,
+  settings: NodeSettings,
+): Promise<NodeParts> {
+  if (settings.profile.parent?.isFree) {
+    const { startPoolNode } = await import('../../features/micro-clouds/node/pool-node.ts'); // ordinary workers need no home
+    return startPoolNode(components, settings);
+  }
+  if (!settings.profile.orchestrates)
+    return { ...(await startWorker(components, settings)), api: null };
+  const { startOrchestrator } = await import('../orchestrator/orchestrator.ts'); // a worker must stay small
+  const { port, adminToken, caPem, runtimes, stop } = await startOrchestrator(components, settings);
+  const url = `https://${apiHost(settings.profile)}:${port}`;
+  return { runtimes, api: { url, token: adminToken, caPem }, isRefused: false, stop };
+}
+
+/** The host by which the command line on this machine reaches the API. */
+function apiHost({ advertise, listen }: Profile): string {
+  const { host } = parseListen(listen);
+  const reachable = advertise[0] ?? (isAnyAddress(host) ? '127.0.0.1' : host);
+  return reachable.includes(':') ? `[${reachable}]` : reachable;
+}

@@ -1,0 +1,140 @@
+/** `tendril up` */
+import type { Command } from 'commander';
+import { chooseDataDirectory } from '../../adapters/file-store/choose-directory.ts';
+import { jsonLogger, LOG_LEVELS, textLogger } from '../../adapters/log-lines/logger.ts';
+import { systemClock } from '../../adapters/system-clock/clock.ts';
+import { takeLaunch } from '../../adapters/versions/launch.ts';
+import { Exit } from '../../cli/exit-codes.ts';
+import { addExamples } from '../../cli/options.ts';
+import type { Shell } from '../../cli/shell.ts';
+import { onTrial } from '../../core/model/features.ts';
+import type { Upgrader } from '../../features/upgrades/node/upgrader.ts';
+import type { Logger } from '../../ports/logger.ts';
+import { type RunningNode, up } from './up.ts';
+import { addFlags, oneOf, parseFlags, type UpFlags } from './up-flags.ts';
+import { describeContext, describeNode, writeContext } from './up-summary.ts';
+
+export function register(program: Command, shell: Shell): void {
+  const command = program
+    .command('up')
+    .description(
+      'Starts a node and keeps running until Ctrl-C. Instances continue after it has stopped.\n\n' +
+        'Without --join and --parent, the node is a new orchestrator that also runs services. ' +
+        'A later start with the same data directory needs no flags: the node remembers them.',
+    );
+  addFlags(command);
+  addExamples(
+    command,
+    'tendril up',
+    'tendril up --join https://10.0.0.5:7443 --token-file token',
+    'tendril up --join https://10.0.0.5:7443 --token-file token --role voter',
+    'tendril up --parent https://root:7443 --token-file token',
+  ).action(async (flags: UpFlags) => {
+    await runUp(flags, command.optsWithGlobals<{ token?: string }>().token, shell);
+  });
+}
+
+async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): Promise<void> {
+  const directory = await chooseDataDirectory({ option: flags.dataDir, environment: shell.env });
+  const loggerOf = createLoggers(flags, shell);
+  const environmentToken = shell.env.TENDRIL_TOKEN;
+  // Child processes must not inherit it. It remains visible in /proc/PID/environ.
+  delete process.env.TENDRIL_TOKEN;
+  let failure: Error | null = null;
+  const stopped = new AbortController();
+  // The node may be stopped while it starts.
+  shell.interrupted.addEventListener('abort', () => stopped.abort(), { once: true });
+  if (shell.interrupted.aborted) stopped.abort();
+  const launch = takeLaunch();
+  const { previous } = launch;
+  if (previous !== undefined) stopWithLauncher(() => stopped.abort());
+  let replaceProcess = (): void => undefined;
+  let upgrader: Promise<Upgrader> | undefined;
+  const restart = (replace: () => never) => {
+    replaceProcess = replace;
+    stopped.abort();
+  };
+  const { DOCKER_HOST: dockerHost } = shell.env;
+  const starting: Promise<RunningNode> = up(
+    { ...parseFlags(flags), directory, token, environmentToken, dockerHost },
+    {
+      loggerOf,
+      software: previous === undefined ? shell.software : onTrial(shell.software, previous),
+      openUpgrader: (logger) => {
+        // A version must not pass its trial before all of its parts have started.
+        upgrader ??= Promise.all([
+          import('../../features/upgrades/node/upgrader.ts'),
+          starting,
+        ]).then(
+          ([{ Upgrader }]) =>
+            new Upgrader(
+              { clock: systemClock, logger, restart },
+              { directory, launch, version: shell.software },
+            ),
+        );
+        return upgrader;
+      },
+      onFailure: (error) => {
+        failure ??= error;
+        stopped.abort();
+      },
+    },
+  );
+  const node = await starting;
+  const { name } = node.profile;
+  const logger = loggerOf(name);
+  const context = await announce(node, flags, shell, logger);
+  logger.info({ name, api: node.api?.url ?? '', context }, 'up');
+  if (launch.failure !== undefined) logger.warn({ problem: launch.failure }, 'upgrade failed');
+  await untilAborted(stopped.signal);
+  if (failure !== null) {
+    // Closing may fail for the same reason, usually the disk, so this comes first.
+    logger.error({ problem: (failure as Error).message }, 'cannot go on; instances keep running');
+    await node.close().catch(() => undefined);
+    throw failure;
+  }
+  logger.info({}, 'going down; instances keep running');
+  await node.close();
+  if (!shell.interrupted.aborted) replaceProcess();
+  throw new Exit('ok');
+}
+
+/** A version on trial must not outlive the launcher that watches it. */
+function stopWithLauncher(stop: () => void): void {
+  process.once('disconnect', stop);
+  process.channel?.unref();
+}
+
+function createLoggers(flags: UpFlags, shell: Shell): (node: string) => Logger {
+  const level = oneOf(LOG_LEVELS, flags.logLevel, '--log-level');
+  const format = flags.logFormat ?? (shell.stderr.isTTY ? 'text' : 'json');
+  return (node) =>
+    format === 'text'
+      ? textLogger(level, (line) => void shell.stderr.write(line))
+      : jsonLogger(level, { node });
+}
+
+/** Returns the name of the context that was written for the CLI, or an empty text. */
+async function announce(
+  node: RunningNode,
+  { saveContext }: UpFlags,
+  shell: Shell,
+  logger: Logger,
+): Promise<string> {
+  const lines = describeNode(node);
+  let context = '';
+  if (node.api && node.api.token !== null && saveContext !== false) {
+    const name = typeof saveContext === 'string' ? saveContext : node.profile.name;
+    context = await writeContext(node, name, shell, logger);
+    lines.push(...describeContext(context));
+  }
+  if (shell.stdout.isTTY) shell.stdout.write(`${lines.join('\n')}\n\n`);
+  return context;
+}
+
+function untilAborted(signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return Promise.resolve();
+  return new Promise((resolve) =>
+    signal.addEventListener('abort', () => resolve(), { once: true }),
+  );
+}

@@ -1,0 +1,60 @@
+/** Reports that the orchestrator refuses a worker, for example because the node was removed. */
+import type { Clock } from '../../ports/clock.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { Uplink } from '../../ports/uplink.ts';
+
+/** The start of a node waits no longer than this for the orchestrator. */
+const FIRST_ANSWER_MS = 2_000;
+
+export interface RefusalAwareUplink {
+  /** The same uplink. It logs refusals before it calls its listener. */
+  readonly uplink: Uplink;
+  /** Whether the first answer is a refusal. Call it after `uplink.open`. */
+  isRefused(): Promise<boolean>;
+}
+
+export function observeRefusals(
+  components: { readonly clock: Clock; readonly logger: Logger },
+  uplink: Uplink,
+): RefusalAwareUplink {
+  const { clock, logger } = components;
+  let wasRefused = false;
+  let answered: (isRefused: boolean) => void = () => {};
+  const firstAnswer = new Promise<boolean>((resolve) => {
+    answered = resolve;
+  });
+  return {
+    uplink: {
+      open: (listener) =>
+        uplink.open({
+          opened: () => {
+            wasRefused = false;
+            answered(false);
+            listener.opened();
+          },
+          received: (message) => listener.received(message),
+          closed: (reason, silentMs) => {
+            const isRefused = reason.includes('(not_a_member)');
+            if (isRefused && !wasRefused)
+              logger.error(
+                { problem: reason },
+                'the orchestrator refuses this node: it gets no work',
+              );
+            wasRefused = isRefused;
+            // A follower has not decided anything. The uplink tries the next replica at once.
+            if (!reason.includes('(not_leading)')) answered(isRefused);
+            listener.closed(reason, silentMs);
+          },
+        }),
+      send: (message) => uplink.send(message),
+      reopen: (reason) => uplink.reopen(reason),
+      close: () => uplink.close(),
+    },
+    async isRefused() {
+      const cancel = clock.startTimer(FIRST_ANSWER_MS, () => answered(false));
+      const isRefused = await firstAnswer;
+      cancel();
+      return isRefused;
+    },
+  };
+}

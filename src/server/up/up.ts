@@ -1,0 +1,81 @@
+/**
+ * `tendril up`: starts a node from its data directory and some options. Options are stored as
+ * settings, so a restart needs none.
+ */
+import { join } from 'node:path';
+import { openDataDirectory } from '../../adapters/file-store/data-directory.ts';
+import { FileStore } from '../../adapters/file-store/store.ts';
+import { systemClock } from '../../adapters/system-clock/clock.ts';
+import { isOnTrial } from '../../core/model/features.ts';
+import { closeAll } from '../../drivers/close-all.ts';
+import type { Upgrader } from '../../features/upgrades/node/upgrader.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { Store } from '../../ports/store.ts';
+import { type Profile, readProfile, writeProfile } from './profile.ts';
+import { type NodeParts, runNode } from './run-node.ts';
+import { tokenProblem, type UpOptions, updateProfile } from './update-profile.ts';
+
+export interface UpContext {
+  /** Returns the logger for the node with this name. */
+  readonly loggerOf: (node: string) => Logger;
+  readonly software: string;
+  readonly openUpgrader: (logger: Logger) => Promise<Upgrader>;
+  readonly onFailure: (error: Error) => void;
+}
+
+export interface RunningNode extends Omit<NodeParts, 'stop'> {
+  readonly profile: Profile;
+  readonly directory: string;
+  readonly firstStart: boolean;
+  close(): Promise<void>;
+}
+
+/** If it rejects with a CodedError, everything is released. */
+export async function up(options: UpOptions, context: UpContext): Promise<RunningNode> {
+  const directory = await openDataDirectory(options.directory, {
+    isOnTrial: isOnTrial(context.software),
+  });
+  try {
+    const store = new FileStore(join(directory.path, 'documents'));
+    const clock = systemClock;
+    const stored = await readProfile(store);
+    const profile = await updateProfile({ store, clock }, options, stored);
+    const logger = context.loggerOf(profile.name);
+    const problem = tokenProblem(options);
+    if (problem !== null) logger.warn({ problem }, 'the token is not used');
+    const { stop, ...parts } = await runNode(
+      { store, clock, logger },
+      {
+        profile,
+        directory: directory.path,
+        machine: { directory: directory.path, uid: profile.uid },
+        software: context.software,
+        openUpgrader: () => context.openUpgrader(logger),
+        dockerHost: options.dockerHost,
+        certificateLifetimeMs: options.certificateLifetimeMs,
+        onFailure: context.onFailure,
+      },
+    );
+    if (stored !== null && JSON.stringify(profile) !== JSON.stringify(stored))
+      await storeChanges(store, profile).catch(async (error: unknown) => {
+        await stop();
+        throw error;
+      });
+    return {
+      ...parts,
+      profile,
+      directory: directory.path,
+      firstStart: stored === null,
+      close: () => closeAll([stop, () => directory.release()]),
+    };
+  } catch (error) {
+    await directory.release();
+    throw error;
+  }
+}
+
+async function storeChanges(store: Store, profile: Profile): Promise<void> {
+  // A replica that has become a voter meanwhile has stored its parent.
+  const parent = (await readProfile(store))?.parent ?? profile.parent;
+  await writeProfile(store, { ...profile, parent });
+}

@@ -1,0 +1,409 @@
+/** Starts the agent of this machine, with its runtimes, its capacity and its link to the parent. */
+
+import { existsSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { join } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { ContainerRuntime } from '../../adapters/docker/container-runtime.ts';
+import { ImageCleaner } from '../../adapters/docker/image-cleaner.ts';
+import { PulledImages } from '../../adapters/docker/pulled-images.ts';
+import { FileNodeFiles } from '../../adapters/file-store/node-files.ts';
+import { FileRemovedOutputs } from '../../adapters/file-store/removed-outputs.ts';
+import { FileStartNotes } from '../../adapters/file-store/start-notes.ts';
+import { FileStore } from '../../adapters/file-store/store.ts';
+import { OsHostPorts } from '../../adapters/native/host-ports.ts';
+import { httpProbe } from '../../adapters/native/http-probe.ts';
+import { Listeners } from '../../adapters/native/linux/listeners.ts';
+import { endProcesses } from '../../adapters/native/linux/process-tree.ts';
+import {
+  createJavaScriptRuntime,
+  createWasmRuntime,
+} from '../../adapters/native/module-runtimes.ts';
+import { createProcessRuntime } from '../../adapters/native/process.ts';
+import { createPythonRuntime } from '../../adapters/native/python.ts';
+import { createVmRuntime } from '../../adapters/native/vm/vm-runtime.ts';
+import { FileVolumeFolders } from '../../adapters/native/volume-folders.ts';
+import { Nftables } from '../../adapters/nftables/nftables.ts';
+import type { LoadFile } from '../../adapters/os-meter/load-file.ts';
+import { OsDevices } from '../../adapters/os-meter/os-devices.ts';
+import { OsMeter } from '../../adapters/os-meter/os-meter.ts';
+import type { PositionFile } from '../../adapters/os-meter/position-file.ts';
+import { ChildHttp } from '../../adapters/streams/child-http.ts';
+import { openText } from '../../adapters/tls/child-sealer.ts';
+import { InstanceSockets } from '../../adapters/tmpfs/instance-sockets.ts';
+import { TmpfsSecretFiles } from '../../adapters/tmpfs/secret-files.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { type Labels, withChanges } from '../../core/model/labels.ts';
+import type { ConnectionView } from '../../core/model/messages/connections.ts';
+import type { BlobReference } from '../../core/model/spec/artifact.ts';
+import { AgentDriver } from '../../drivers/agent/agent-driver.ts';
+import type { ParentLinkComponents } from '../../drivers/parent-link.ts';
+import type { OpenArtifacts } from '../../features/artifacts/node/artifact-loader.ts';
+import type { ObjectSocketSupport } from '../../features/artifacts/node/object-sockets.ts';
+import type { NodeTop } from '../../features/debug/core/top.ts';
+import type { TaskSupport } from '../../features/tasks/node/task-loader.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { LatencyProbe } from '../../ports/latency-probe.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { MachineInventory } from '../../ports/meter.ts';
+import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
+import type { Detection, LogQuery, Runtime } from '../../ports/runtime.ts';
+import type { Store } from '../../ports/store.ts';
+import {
+  AgentConnections,
+  type OpenConnections,
+} from '../../services/connections/node/agent-connections.ts';
+import { HostCertificates } from '../../services/connections/node/host-certificates.ts';
+import type { ServiceProxySupport } from '../../services/connections/node/service-proxy.ts';
+import { MigrationLoader } from '../../services/live-migration/node/migration-loader.ts';
+import type { RequestParent } from '../membership.ts';
+import { quietLogger } from '../quiet-logger.ts';
+import { systemRandom } from '../random.ts';
+import { allowOptimiser } from '../up/optimiser.ts';
+import { ownAddress } from '../up/own-address.ts';
+import type { Profile } from '../up/profile.ts';
+import { NodeLogs } from './node-logs.ts';
+
+export interface RunningAgent {
+  /** All that this program supports, also those that this machine lacks. */
+  readonly runtimes: readonly (Detection & { readonly name: string })[];
+  readLogs(id: string, query: LogQuery): AsyncIterable<Uint8Array>;
+  readBlob(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
+  /** From the parent, unless it is here. */
+  fetchBlob(blob: BlobReference): Promise<AsyncIterable<Uint8Array>>;
+  /** Deletes the data. Rejects with `conflict` while an instance uses it. */
+  removeVolume(owner: string, name: string): Promise<void>;
+  serveTunnel(socket: Duplex, head: Buffer): Promise<void>;
+  connections(): Promise<readonly ConnectionView[]>;
+  top(): Promise<NodeTop>;
+  stop(): Promise<void>;
+}
+
+/**
+ * Where the instances of a machine are, and what marks them. A node of a formed cluster keeps those
+ * of its whole life, so they run on when its part changes (ADR 0025).
+ */
+export interface InstanceHome {
+  readonly directory: string;
+  readonly uid: string;
+}
+
+export interface AgentComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly store: Store;
+  readonly link: ParentLinkComponents;
+  readonly openArtifacts: OpenArtifacts;
+  readonly request: RequestParent;
+  readonly openConnections: OpenConnections;
+}
+
+export interface AgentSettings {
+  readonly profile: Profile;
+  readonly machine: InstanceHome;
+  readonly software: string;
+  /** The private key of this node. */
+  readonly keyPem: string;
+  /** Called at each start of an instance, because the parent may move. */
+  readonly parentHost: () => string;
+  readonly dockerHost: string | undefined;
+  readonly onStreamRequest: (id: string) => void;
+  readonly onFailure: (error: Error) => void;
+}
+
+export async function startAgent(
+  components: AgentComponents,
+  settings: AgentSettings,
+): Promise<RunningAgent> {
+  const { clock, logger } = components;
+  const images = new PulledImages(new FileStore(join(settings.machine.directory, 'images')));
+  const cleaner = new ImageCleaner({ clock, images, logger }, settings.dockerHost);
+  const runtimes = createRuntimes({ clock, images }, settings);
+  const detections = await Promise.all(
+    runtimes.map(async (runtime) => ({ name: runtime.name, ...(await runtime.detect()) })),
+  );
+  for (const warning of warningsOf(detections)) logger.warn({}, warning);
+  const removedOutputs = new FileRemovedOutputs(clock, join(settings.machine.directory, 'removed'));
+  const connections = new AgentConnections(components, {
+    agent: () => driver.core,
+    certificates: new HostCertificates((sealed) => openText(settings.keyPem, sealed)),
+    peerPort: settings.profile.peerPort ?? 0,
+    address: () => addressOf(settings),
+  });
+  const migrations = new MigrationLoader(
+    {
+      clock,
+      logger,
+      connections: () => connections.opened(),
+      vmRuntime: () => driver.runtime('vm'),
+    },
+    settings.machine.directory,
+  );
+  const driver: AgentDriver = await createDriver(
+    { ...components, cleaner, images, migrations, removedOutputs, services: connections.support },
+    settings,
+    runtimes,
+    detections,
+  );
+  try {
+    await driver.start();
+    await connections.start();
+  } catch (error) {
+    cleaner.close();
+    await removedOutputs.close();
+    await driver.close().catch(() => undefined);
+    throw error;
+  }
+  const debug = async () =>
+    new (await import('../../features/debug/node/node-debugger.ts')).NodeDebugger({
+      clock,
+      driver,
+      logger,
+    });
+  const logs = new NodeLogs({ agent: driver, clock, removedOutputs });
+  return {
+    runtimes: detections,
+    readLogs: (id, query) => logs.read(id, query),
+    readBlob: (blob, from) => driver.artifacts.read(blob, from),
+    fetchBlob: (blob) => driver.artifacts.fetch(blob),
+    removeVolume: (owner, name) => driver.volumes.remove(owner, name),
+    serveTunnel: (socket, head) =>
+      connections.serve(socket, head, {
+        serveDebug: (request) => void debug().then((one) => one.serve(request)),
+        serveMigration: (request) => void migrations.load().then((one) => one.serve(request)),
+      }),
+    top: async () => (await debug()).top(),
+    connections: () => connections.views(),
+    stop: async () => {
+      cleaner.close();
+      logs.close();
+      await migrations.close();
+      await removedOutputs.close();
+      await driver.close();
+      await connections.stop();
+    },
+  };
+}
+
+async function createDriver(
+  {
+    clock,
+    logger,
+    store,
+    link,
+    openArtifacts,
+    request,
+    cleaner,
+    images,
+    migrations,
+    removedOutputs,
+    services,
+  }: AgentComponents & {
+    readonly services: ServiceProxySupport;
+    readonly cleaner: ImageCleaner;
+    readonly images: PulledImages;
+    readonly migrations: MigrationLoader;
+    readonly removedOutputs: RemovedOutputs;
+  },
+  settings: AgentSettings,
+  runtimes: readonly Runtime[],
+  detections: readonly (Detection & Pick<Runtime, 'name'>)[],
+): Promise<AgentDriver> {
+  const { profile, machine, keyPem, software, onStreamRequest, onFailure } = settings;
+  const { directory } = machine;
+  const loadFile = profile.loadFrom && (await openLoadFile(logger, profile.loadFrom));
+  const positionFile =
+    profile.positionFrom && (await openPositionFile(logger, profile.positionFrom));
+  const meter = new OsMeter({
+    ...{ directory, load: profile.load },
+    loadFile: loadFile || undefined,
+    positionFile: positionFile || undefined,
+  });
+  const inventory = await meter.inventory();
+  return new AgentDriver(
+    {
+      ...{ clock, store, runtimes, meter, onStreamRequest, onFailure },
+      logger: quietLogger(logger, clock),
+      onImageRetention: (retentionMs) => cleaner.keepFor(retentionMs),
+      openLatencyProbe: () => openProbe(logger),
+      removedOutputs,
+      services,
+      migrate: async (...order) => (await migrations.load()).perform(...order),
+      networkRules: new Nftables(machine.uid),
+      startNotes: new FileStartNotes(join(directory, 'starts.json'), software),
+      hostPorts: new OsHostPorts(),
+      secrets: {
+        open: (sealed) => openText(keyPem, sealed),
+        files: new TmpfsSecretFiles(machine.uid),
+      },
+      httpProbe,
+      parent: link,
+      openArtifacts,
+      objects: objectSupport({ clock, logger, request }, machine),
+      volumes: new FileVolumeFolders((path) => new FileStore(path), directory),
+      devices: new OsDevices(profile.devices ?? []),
+      tasks: taskSupport({ clock, images, logger, request }, settings),
+      contents: {
+        store: new FileStore(join(directory, 'documents')),
+        files: new FileNodeFiles(directory, new TmpfsSecretFiles(`${machine.uid}-node`)),
+      },
+    },
+    {
+      name: profile.name,
+      software,
+      architecture: inventory.architecture,
+      runtimes: detections.flatMap(({ available, name }) => (available ? name : [])),
+      isUnisolated: detections.some(({ isUnisolated }) => isUnisolated),
+      labels: labelsOf(profile, inventory),
+      position: profile.position,
+      total: {
+        cpuMilli: Math.round((profile.cpu ?? inventory.cores) * 1000),
+        memoryBytes: profile.memory ?? inventory.memoryBytes,
+        diskBytes: inventory.diskBytes,
+      },
+      random: systemRandom,
+      overload: profile.overload,
+    },
+    () => addressOf(settings),
+  );
+}
+
+/** A node whose programs use no objects does not load the server. */
+function objectSupport(
+  components: Pick<AgentComponents, 'clock' | 'logger' | 'request'>,
+  { directory, uid }: InstanceHome,
+): ObjectSocketSupport {
+  return {
+    sockets: new InstanceSockets(uid),
+    openServer: async (contents) => {
+      const { ObjectServer } = await import('../../features/artifacts/node/object-server.ts');
+      return new ObjectServer({ ...components, contents }, join(directory, 'uploads'));
+    },
+  };
+}
+
+/**
+ * Tasks have runtimes of their own, so that the agent does not take them for instances that nothing
+ * wants. A node that has never had a task loads none of it.
+ */
+function taskSupport(
+  components: RuntimeComponents & Pick<AgentComponents, 'logger' | 'request'>,
+  settings: AgentSettings,
+): TaskSupport {
+  const { keyPem, machine } = settings;
+  const own = { directory: join(machine.directory, 'tasks'), uid: `${machine.uid}-tasks` };
+  return {
+    hasTasks: () => existsSync(own.directory),
+    open: async (host) => {
+      allowOptimiser();
+      const { TaskDriver } = await import('../../features/tasks/node/task-driver.ts');
+      const { WasmTasks } = await import('../../adapters/native/wasm/wasm-tasks.ts');
+      const ofTasks = { ...settings, machine: own };
+      const runtimes = createRuntimes(components, ofTasks, (...parts) => new WasmTasks(...parts));
+      const secrets = {
+        open: (sealed: string) => openText(keyPem, sealed),
+        files: new TmpfsSecretFiles(own.uid),
+      };
+      const objects = objectSupport(components, own);
+      return new TaskDriver({ ...components, runtimes, secrets, objects, host });
+    },
+  };
+}
+
+/** Labels of the operator replace those of the machine. */
+function labelsOf({ labels }: Profile, { gpu, os }: MachineInventory): Labels {
+  return withChanges(gpu === null ? { os } : { os, gpu }, labels);
+}
+
+/** Only experiments need this module. */
+async function openLoadFile(logger: Logger, path: string): Promise<LoadFile> {
+  const { LoadFile } = await import('../../adapters/os-meter/load-file.ts');
+  return new LoadFile(logger, path);
+}
+
+async function openPositionFile(logger: Logger, path: string): Promise<PositionFile> {
+  const { PositionFile } = await import('../../adapters/os-meter/position-file.ts');
+  return new PositionFile(logger, path);
+}
+
+/** Called for the first self-organising service, so that other nodes do not load the probe. */
+async function openProbe(logger: Logger): Promise<LatencyProbe> {
+  const { openLatencyProbe } = await import('../../services/self-organising/node/latency-probe.ts');
+  const { detail, probe } = await openLatencyProbe();
+  logger.info({ by: detail }, 'measures the users of self-organising services');
+  return probe;
+}
+
+/** Without duplicates: several runtimes may have the same warning. */
+export function warningsOf(runtimes: RunningAgent['runtimes']): readonly string[] {
+  return [...new Set(runtimes.flatMap(({ warning }) => warning ?? []))];
+}
+
+/** Answers the parent's requests for output and files, over connections that this node dials. */
+export function serveStreams(
+  running: () => RunningAgent | null,
+  upgrade?: (order: IncomingMessage, agent: RunningAgent) => Promise<unknown>,
+): ChildHttp {
+  const agent = (): RunningAgent => {
+    const present = running();
+    if (!present) throw new CodedError('unavailable', 'the node is starting');
+    return present;
+  };
+  return new ChildHttp({
+    readLogs: (id, query) => agent().readLogs(id, query),
+    readBlob: async (blob, from) => agent().readBlob(blob, from),
+    removeVolume: async (owner, name) => agent().removeVolume(owner, name),
+    upgrade: upgrade && (async (order) => upgrade(order, agent())),
+    readTop: async () => agent().top(),
+    readConnections: async () => agent().connections(),
+    serveTunnel: (socket, head) => {
+      const present = running();
+      if (present) void present.serveTunnel(socket, head);
+      else socket.destroy();
+    },
+  });
+}
+
+interface RuntimeComponents {
+  readonly clock: Clock;
+  /** Tasks and instances use the same images. */
+  readonly images: PulledImages;
+}
+
+function createRuntimes(
+  { clock, images }: RuntimeComponents,
+  { profile, machine, dockerHost }: AgentSettings,
+  createWasm = createWasmRuntime,
+): readonly Runtime[] {
+  const { directory, uid: nodeUid } = machine;
+  const volumes = join(directory, 'volumes');
+  const native = { nodeUid, volumes, isIsolationOptional: profile.isolation === 'optional' };
+  const listeners = new Listeners(clock);
+  return [
+    createProcessRuntime({ clock }, { directory: join(directory, 'process'), ...native }),
+    createPythonRuntime({ clock }, { directory: join(directory, 'python'), ...native }),
+    createJavaScriptRuntime({ clock }, { directory: join(directory, 'javascript'), ...native }),
+    createVmRuntime({ clock }, { directory: join(directory, 'vm'), ...native }),
+    createWasm({ clock }, { directory: join(directory, 'wasm'), ...native }),
+    new ContainerRuntime(
+      {
+        ...{ clock, images },
+        listeningPorts: (pid) => listeners.portsOf(pid),
+        endProcesses: (pid) => endProcesses(clock, pid),
+      },
+      { node: nodeUid, dockerHost },
+    ),
+  ];
+}
+
+/**
+ * The address of this machine for clients that can reach the parent. Loopback if the parent is on
+ * this machine.
+ */
+function addressOf({ parentHost: hostOf, profile }: AgentSettings): string {
+  if (profile.address !== undefined) return profile.address;
+  const parentHost = hostOf();
+  return parentHost === 'localhost' || parentHost.startsWith('127.') || parentHost === '::1'
+    ? '127.0.0.1'
+    : ownAddress(parentHost);
+}

@@ -1,0 +1,207 @@
+/**
+ * The node in the process of an orchestrator's replica. Its uplink stays within the process while
+ * this replica serves children. Otherwise it dials another replica like any node
+ * (drivers/replica/local-parent.ts).
+ */
+import { randomBytes } from 'node:crypto';
+import type { Duplex } from 'node:stream';
+import type { MemoryDownlink } from '../../adapters/memory/uplink.ts';
+import { MqttUplink } from '../../adapters/mqtt/uplink.ts';
+import { publicKeyOf } from '../../adapters/tls/child-sealer.ts';
+import { dialOptions } from '../../adapters/tls/dial.ts';
+import { Addresses } from '../../core/base/addresses.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { Verdict } from '../../core/swim/contract.ts';
+import { closeAll } from '../../drivers/close-all.ts';
+import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import { parentOfLocalNode } from '../../drivers/replica/local-parent.ts';
+import { SwitchingUplink } from '../../drivers/replica/switching-uplink.ts';
+import { SealingUplink } from '../../drivers/secrets/sealing-uplink.ts';
+import type { ArtifactService } from '../../features/artifacts/node/artifact-service.ts';
+import {
+  type ClusterListener,
+  observeCluster,
+} from '../../features/micro-clouds/node/cluster-listener.ts';
+import { MemberGossip } from '../../features/micro-clouds/node/member-gossip.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Logger } from '../../ports/logger.ts';
+import type { LogQuery } from '../../ports/runtime.ts';
+import type { Uplink } from '../../ports/uplink.ts';
+import { requestTo } from '../membership.ts';
+import { ensureLocalMember, type FirstStartComponents } from '../orchestrator/first-start.ts';
+import type { ReplicaEvents } from '../orchestrator/replica-events.ts';
+import { systemRandom } from '../random.ts';
+import type { ReplicaIdentity } from '../replica/replica-identity.ts';
+import type { ReplicatedGroup } from '../replica/replicated-group.ts';
+import type { Subsystem } from '../subsystem.ts';
+import { isAnyAddress, parseListen } from '../up/listen.ts';
+import type { Profile } from '../up/profile.ts';
+import { type InstanceHome, type RunningAgent, serveStreams, startAgent } from './agent.ts';
+
+export interface LocalNodeComponents extends FirstStartComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly identity: ReplicaIdentity;
+  readonly group: ReplicatedGroup;
+  readonly events: ReplicaEvents;
+  readonly localDownlink: MemoryDownlink;
+  readonly driver: OrchestratorDriver;
+  readonly artifacts: Pick<ArtifactService, 'placerFor'>;
+}
+
+export interface LocalNodeInit {
+  readonly profile: Profile;
+  readonly machine: InstanceHome;
+  readonly cluster?: ClusterListener | undefined;
+  readonly software: string;
+  readonly dockerHost: string | undefined;
+  readonly onFailure: (error: Error) => void;
+}
+
+export class LocalNode implements Subsystem {
+  readonly name: string;
+  readonly #components: LocalNodeComponents;
+  readonly #init: LocalNodeInit;
+  readonly #uplink = new SwitchingUplink();
+  readonly #localUplink: Uplink;
+  #remote: { readonly url: string; readonly uplink: MqttUplink } | null = null;
+  #agent: RunningAgent | null = null;
+  #gossip: MemberGossip | null = null;
+  readonly #http = serveStreams(() => this.#agent);
+
+  constructor(components: LocalNodeComponents, init: LocalNodeInit) {
+    this.#components = components;
+    this.#init = init;
+    this.name = init.profile.name;
+    this.#localUplink = components.localDownlink.uplink(this.name);
+  }
+
+  get runtimes(): RunningAgent['runtimes'] {
+    return this.#agent?.runtimes ?? [];
+  }
+
+  async start(): Promise<void> {
+    const { artifacts, clock, core, driver, events } = this.#components;
+    const { group, identity, logger, store } = this.#components;
+    const { keyPem } = identity.node;
+    const onVerdict = (verdict: Verdict) => driver.gossipHeard(verdict);
+    const gossip = new MemberGossip({ clock, logger, keyPem, onVerdict }, this.#init.profile);
+    events.on('vouched', (member, isAlive) => gossip.vouch(member, isAlive));
+    this.#gossip = gossip;
+    if (core.leads) await ensureLocalMember(this.#components, this.name);
+    events.on('groupChanged', () => this.#followGroup());
+    this.#followGroup();
+    this.#agent = await startAgent(
+      {
+        ...{ clock, logger, store },
+        openArtifacts: async (used) => artifacts.placerFor(used),
+        request: requestTo(
+          () => [this.#parentUrl, ...group.otherVoters.map((voter) => group.dialUrl(voter))],
+          () => identity.node,
+        ),
+        openConnections: async (components) => {
+          const { NodeConnections } = await import(
+            '../../services/connections/node/node-connections.ts'
+          );
+          const { dialTunnel } = await import('../../services/connections/node/dial-tunnel.ts');
+          return new NodeConnections({
+            ...components,
+            openTunnel: () => dialTunnel(this.#parentUrl, identity.node),
+            identity: () => identity.node,
+          });
+        },
+        link: {
+          uplink: observeCluster(
+            gossip.observe(new SealingUplink(this.#uplink, { publicKey: publicKeyOf(keyPem) })),
+            this.#init.cluster,
+          ),
+          newSessionId: () => randomBytes(9).toString('base64url'),
+          roundTripMs: () => (this.#remote ? this.#remote.uplink.roundTripMs : 0),
+        },
+      },
+      {
+        ...this.#init,
+        keyPem,
+        parentHost: () => parentHostOf(this.#init.profile),
+        onStreamRequest: (id) => void this.#dialBack(id),
+      },
+    );
+  }
+
+  async stop(): Promise<void> {
+    await closeAll([
+      () => this.#agent?.stop(),
+      () => this.#gossip?.stop(),
+      () => this.#http.close(),
+    ]);
+  }
+
+  /** Serves another replica, over a connection that it has made. */
+  serve(connection: Duplex): void {
+    this.#http.serve(connection);
+  }
+
+  readLogs(id: string, query: LogQuery): AsyncIterable<Uint8Array> {
+    return this.#running.readLogs(id, query);
+  }
+
+  async removeVolume(owner: string, name: string): Promise<void> {
+    await this.#running.removeVolume(owner, name);
+  }
+
+  get #running(): RunningAgent {
+    if (!this.#agent) throw new CodedError('unavailable', 'the node is starting');
+    return this.#agent;
+  }
+
+  #followGroup(): void {
+    const { core, group } = this.#components;
+    const { uid: self, leadership = 'standing' } = this.#init.profile;
+    const { leader } = group;
+    const parent = parentOfLocalNode(leadership, { self, leads: core.leads, leader, group });
+    if (parent === null) return; // instances keep running until a replica is known
+    if (parent.id === self) {
+      this.#remote = null;
+      this.#uplink.switchTo(this.#localUplink, 'its own replica serves now');
+      return;
+    }
+    const url = group.dialUrl(parent);
+    if (this.#remote?.url !== url) this.#remote = { url, uplink: this.#createUplink(url) };
+    this.#uplink.switchTo(this.#remote.uplink, `${parent.name} serves now`);
+  }
+
+  /** Also its own replica is reached over TLS. */
+  get #parentUrl(): string {
+    const { host, port } = parseListen(this.#init.profile.listen);
+    return this.#remote?.url ?? `https://${isAnyAddress(host) ? '127.0.0.1' : host}:${port}`;
+  }
+
+  async #dialBack(stream: string): Promise<void> {
+    const { logger, identity } = this.#components;
+    try {
+      const { dialBack } = await import('../../adapters/streams/dial-back.ts');
+      this.#http.serve(await dialBack(this.#parentUrl, stream, dialOptions(identity.node)));
+    } catch (error) {
+      logger.warn({ problem: String(error) }, 'no stream to the orchestrator');
+    }
+  }
+
+  #createUplink(url: string): MqttUplink {
+    const { clock, logger, identity } = this.#components;
+    return new MqttUplink(
+      { clock, warn: (message, details) => logger.warn(details, message) },
+      {
+        addresses: new Addresses({ configured: url, random: systemRandom }),
+        name: this.name,
+        tls: () => dialOptions(identity.node),
+      },
+    );
+  }
+}
+
+/** The address of this machine is the one that faces this host. Empty if any address will do. */
+function parentHostOf({ parent, listen }: Profile): string {
+  if (parent) return new URL(parent.url).hostname;
+  const { host } = parseListen(listen);
+  return isAnyAddress(host) ? '' : host;
+}

@@ -1,0 +1,73 @@
+/** Finds an output on this node: of a task, of an instance, or of a removed instance. */
+import { sleep } from '../../async/sleep.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { RuntimeName } from '../../core/model/spec/service.ts';
+import type { AgentDriver } from '../../drivers/agent/agent-driver.ts';
+import { selectLines } from '../../formats/timed-lines.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
+import type { LogQuery, Runtime } from '../../ports/runtime.ts';
+
+/** While a user follows an instance that has not started yet, its runtime is asked this often. */
+const START_POLL_MS = 250;
+
+export interface NodeLogsComponents {
+  readonly clock: Clock;
+  readonly removedOutputs: Pick<RemovedOutputs, 'read'>;
+  readonly agent: {
+    readonly core: Pick<AgentDriver['core'], 'runtimeOf'>;
+    readonly tasks: Pick<AgentDriver['tasks'], 'logs'>;
+    runtime(name: RuntimeName): Pick<Runtime, 'logs'>;
+  };
+}
+
+export class NodeLogs {
+  readonly #components: NodeLogsComponents;
+  #isClosed = false;
+
+  constructor(components: NodeLogsComponents) {
+    this.#components = components;
+  }
+
+  /** Throws `not_found` at once, so that an answer can still have that status. */
+  read(id: string, query: LogQuery): AsyncIterable<Uint8Array> {
+    const { agent, removedOutputs } = this.#components;
+    const ofTask = agent.tasks.logs(id, query);
+    if (ofTask !== null) return readIfStarted(ofTask);
+    if (agent.core.runtimeOf(id) !== undefined) return this.#readAssigned(id, query);
+    const removed = removedOutputs.read(id);
+    if (removed === null) throw new CodedError('not_found', `instance ${id}`);
+    return selectLines([removed], query);
+  }
+
+  /** Call it before the runtimes close, which ends their readers. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async *#readAssigned(id: string, query: LogQuery): AsyncGenerator<Uint8Array> {
+    const { agent, clock, removedOutputs } = this.#components;
+    for (let name = agent.core.runtimeOf(id); name; name = agent.core.runtimeOf(id)) {
+      const hasStarted = yield* readIfStarted(agent.runtime(name).logs(id, query));
+      // After a regular end, the reader would take the instance for removed, and not come back.
+      if (this.#isClosed) throw new CodedError('unavailable', 'the node stops');
+      if (hasStarted || !query.follow || query.signal.aborted) return;
+      await sleep(clock, START_POLL_MS, query.signal);
+    }
+    // It may have started and ended between two attempts.
+    yield* selectLines([removedOutputs.read(id) ?? new Uint8Array(0)], query);
+  }
+}
+
+/** A runtime does not know an instance that has never started. Then this returns false. */
+async function* readIfStarted(
+  logs: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, boolean> {
+  try {
+    yield* logs;
+    return true;
+  } catch (error) {
+    if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
+    return false;
+  }
+}

@@ -1,0 +1,110 @@
+/** Starts a worker from its subsystems (ADR 0018). It must stay small (ADR 0009). */
+import { publicKeyOf } from '../../adapters/tls/child-sealer.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { closeAll } from '../../drivers/close-all.ts';
+import type { ParentLinkComponents } from '../../drivers/parent-link.ts';
+import { SealingUplink } from '../../drivers/secrets/sealing-uplink.ts';
+import { observeCluster } from '../../features/micro-clouds/node/cluster-listener.ts';
+import { MemberGossip } from '../../features/micro-clouds/node/member-gossip.ts';
+import { openMembership, type ParentMembership } from '../membership.ts';
+import { type Subsystem, startSubsystems } from '../subsystem.ts';
+import type { NodeComponents, NodeParts, NodeSettings } from '../up/run-node.ts';
+import { observeRefusals, type RefusalAwareUplink } from '../up/up-refusal.ts';
+import { type RunningAgent, serveStreams, startAgent } from './agent.ts';
+
+export async function startWorker(
+  components: NodeComponents,
+  settings: NodeSettings,
+): Promise<Omit<NodeParts, 'api'>> {
+  const { name, parent } = settings.profile;
+  if (!parent) throw new CodedError('data_dir_corrupt', 'a worker without a parent');
+  const membership = await openMembership(components, { name, parent });
+  const worker = await runWorker({ ...components, membership }, settings);
+  return { ...worker, stop: () => closeAll([worker.stop, () => membership.close()]) };
+}
+
+/** The caller closes the membership. */
+export async function runWorker(
+  components: NodeComponents & { readonly membership: ParentMembership },
+  settings: NodeSettings,
+): Promise<Omit<NodeParts, 'api'>> {
+  const { membership } = components;
+  const publicKey = publicKeyOf(membership.keyPem);
+  const link = membership.openLink();
+  const gossip = new MemberGossip({ ...components, keyPem: membership.keyPem }, settings.profile);
+  const sealing = gossip.observe(new SealingUplink(link.uplink, { publicKey }));
+  const uplink = observeRefusals(components, observeCluster(sealing, settings.cluster));
+  const agent = new WorkerAgent({ ...components, link, uplink }, settings);
+  const stop = await startSubsystems([gossip, agent]);
+  return { runtimes: agent.runtimes, isRefused: await uplink.isRefused(), stop };
+}
+
+interface WorkerAgentComponents extends NodeComponents {
+  readonly membership: ParentMembership;
+  readonly link: ParentLinkComponents;
+  readonly uplink: RefusalAwareUplink;
+}
+
+class WorkerAgent implements Subsystem {
+  readonly #components: WorkerAgentComponents;
+  readonly #settings: NodeSettings;
+  #agent: RunningAgent | null = null;
+  readonly #http = serveStreams(
+    () => this.#agent,
+    async (order, agent) => (await this.#settings.openUpgrader()).receive(order, agent.fetchBlob),
+  );
+
+  constructor(components: WorkerAgentComponents, settings: NodeSettings) {
+    this.#components = components;
+    this.#settings = settings;
+  }
+
+  get runtimes(): RunningAgent['runtimes'] {
+    return this.#agent?.runtimes ?? [];
+  }
+
+  async start(): Promise<void> {
+    const { link, membership, uplink, clock, logger, store } = this.#components;
+    this.#agent = await startAgent(
+      {
+        ...{ clock, logger, store, link: { ...link, uplink: uplink.uplink } },
+        openArtifacts: async (used) => {
+          const { openNodeArtifacts } = await import(
+            '../../features/artifacts/node/node-artifacts.ts'
+          ); // few workers need it
+          return openNodeArtifacts({ clock, membership, used }, this.#settings.machine.directory);
+        },
+        request: membership.request,
+        openConnections: async (components) => {
+          const { NodeConnections } = await import(
+            '../../services/connections/node/node-connections.ts'
+          ); // few workers need it
+          return new NodeConnections({
+            ...components,
+            openTunnel: () => membership.openTunnel(),
+            identity: () => membership.identity,
+          });
+        },
+      },
+      {
+        keyPem: membership.keyPem,
+        ...this.#settings,
+        parentHost: () => new URL(membership.parentUrl()).hostname,
+        onStreamRequest: (id) => void this.#dialBack(id),
+      },
+    );
+  }
+
+  async stop(): Promise<void> {
+    await closeAll([() => this.#agent?.stop(), () => this.#http.close()]);
+  }
+
+  async #dialBack(stream: string): Promise<void> {
+    const { membership, logger } = this.#components;
+    try {
+      this.#http.serve(await membership.dialBack(stream));
+    } catch (error) {
+      logger.warn({ problem: String(error) }, 'no stream to the orchestrator');
+    }
+  }
+}

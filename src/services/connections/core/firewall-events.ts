@@ -1,0 +1,26 @@
+/** The event for a node that has restored its firewall rules (ADR 0055). */
+import type { Summary } from '../../../core/model/messages/summary.ts';
+import { CLOCK_SKEW_MAX_MS } from '../../../core/orchestrator/children/admission.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { ChildState } from '../../../core/orchestrator/state/records.ts';
+
+/** `before`, `now`: what the child has reported. */
+export function noticeRestoredFirewall(
+  context: Pick<OrchestratorContext, 'addEvent' | 'hasEvent' | 'nowMs'>,
+  { record }: ChildState,
+  before: Summary | null,
+  { firewallRestoredAtMs: atMs }: Summary,
+): void {
+  const knownMs = before?.firewallRestoredAtMs;
+  if (atMs === undefined || atMs === knownMs) return;
+  const rules = record.kind === 'cluster' ? 'the firewall rules of a node' : 'the firewall rules';
+  const event = {
+    subject: `${record.kind}/${record.name}`,
+    message: `${rules} were missing or changed, and have been restored`,
+  };
+  // The time is reported again after a restart of this orchestrator, and when nodes come and go.
+  const mayBeOld = knownMs === undefined || atMs < knownMs;
+  if (mayBeOld && context.hasEvent(event, Math.min(atMs, context.nowMs) - CLOCK_SKEW_MAX_MS))
+    return;
+  context.addEvent({ level: 'warning', ...event });
+}

@@ -1,0 +1,120 @@
+/** Places for services that start together, because `near` joins them. */
+import { must } from '../../../core/base/assert.ts';
+import { ok, type Result, refused } from '../../../core/base/result.ts';
+import type { RefusalView } from '../../../core/model/views/views.ts';
+import { summariseRefusals } from '../../../core/placement/explain.ts';
+import { evaluate } from '../../../core/placement/filter.ts';
+import {
+  type Bundle,
+  type GroupMember,
+  type PlacedBundle,
+  placeGroup,
+} from '../../../core/placement/group.ts';
+import type { Candidate } from '../../../core/placement/requirement.ts';
+import { refusalsOf } from '../../../core/placement/scoring.ts';
+import { type NearUse, type NearUses, nameOf } from './near-uses.ts';
+
+export interface StartingService extends GroupMember {
+  /** The number of its instances. */
+  readonly count: number;
+  /** Those that start together with it. */
+  readonly uses: readonly NearUse[];
+}
+
+/** By service: the child of each of its instances, or why they have to wait. */
+export type GroupPlaces = Result<
+  ReadonlyMap<string, string[]>,
+  ReadonlyMap<string, readonly RefusalView[]>
+>;
+
+export function findGroupPlaces(
+  group: ReadonlyMap<string, StartingService>,
+  candidates: readonly Candidate[],
+  uses: Pick<NearUses, 'isNear'>,
+): GroupPlaces {
+  for (const { demand, service } of group.values())
+    if (candidates.every((candidate) => typeof evaluate(demand, candidate) === 'string'))
+      return refuseGroup(group.keys(), service, refusalsOf(demand, candidates));
+  const nearTo = (placed: PlacedBundle, bundle: Bundle) => {
+    const between = usesBetween(group, bundle, placed.bundle);
+    if (between.length === 0) return null;
+    return (child: string) => between.every(({ near }) => uses.isNear(child, placed.child, near));
+  };
+  const placed = placeGroup(bundlesOf(group), candidates, nearTo);
+  if (!placed) {
+    const names = [...group.keys()].map(nameOf).join(', ');
+    const refusal = { child: names, kind: 'resources', detail: 'do not fit near each other' };
+    return refused(new Map([...group.keys()].map((service) => [service, [refusal]])));
+  }
+  const children = new Map([...group.keys()].map((service) => [service, [] as string[]]));
+  for (const { bundle, child } of placed)
+    for (const { service } of bundle) children.get(service)?.push(child);
+  return ok(children);
+}
+
+/** All have to wait, because one of them has no place. */
+export function refuseGroup(
+  group: Iterable<string>,
+  lacking: string,
+  refusals: readonly RefusalView[],
+): GroupPlaces {
+  const [first] = refusals;
+  const reason =
+    refusals.length === 1 && first
+      ? `${first.child} ${first.detail}`
+      : summariseRefusals(refusals, 'candidate');
+  const child = `service ${nameOf(lacking)}`;
+  const others = [{ child, kind: 'near', detail: `has no place: ${reason}` }];
+  return refused(
+    new Map(Array.from(group, (service) => [service, service === lacking ? refusals : others])),
+  );
+}
+
+/**
+ * The conditions between instances of two bundles. `near: node` is none of them, because its two
+ * instances are in the same bundle.
+ */
+function usesBetween(
+  group: ReadonlyMap<string, StartingService>,
+  one: Bundle,
+  other: Bundle,
+): readonly NearUse[] {
+  const between = (users: Bundle, used: Bundle) =>
+    users.flatMap(({ service }) =>
+      must(group.get(service), service).uses.filter(
+        (use) => use.near !== 'node' && used.some((placed) => placed.service === use.service),
+      ),
+    );
+  return [...between(one, other), ...between(other, one)];
+}
+
+function bundlesOf(group: ReadonlyMap<string, StartingService>): readonly Bundle[] {
+  const sharing = new Map<string, Set<string>>();
+  for (const { service, uses } of group.values()) {
+    joinGroups(sharing, service, service);
+    for (const use of uses) if (use.near === 'node') joinGroups(sharing, service, use.service);
+  }
+  return [...new Set(sharing.values())].flatMap((names) =>
+    bundlesOnNodes([...names].map((name) => must(group.get(name), name))),
+  );
+}
+
+/** Each node gets an instance of each service. Further ones of the used services may be alone. */
+function bundlesOnNodes(services: readonly StartingService[]): readonly Bundle[] {
+  const nodes = Math.min(...services.map(({ count }) => count));
+  const bundles: GroupMember[][] = Array.from({ length: nodes }, () => []);
+  for (const service of services) {
+    const isBound = service.uses.some(({ near }) => near === 'node');
+    for (let at = 0; at < service.count; at += 1)
+      if (at < nodes || isBound) bundles[at % nodes]?.push(service);
+      else bundles.push([service]);
+  }
+  return bundles;
+}
+
+/** Puts both names into the same group. */
+export function joinGroups(groups: Map<string, Set<string>>, one: string, other: string): void {
+  const group = groups.get(one) ?? new Set([one]);
+  for (const name of groups.get(other) ?? [other]) group.add(name);
+  for (const name of group) groups.set(name, group);
+}

@@ -1,0 +1,57 @@
+/**
+ * The addresses at which published ports are open (ADR 0031), for DNS and `describe`. A cluster
+ * reports those of its replicas and of the clusters below it, as long as it publishes a port of its
+ * parent.
+ */
+
+import { isEqual } from '../../../core/base/equal.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { parseUrl } from '../../../core/base/urls.ts';
+import type { PublishedAddress } from '../../../core/model/spec/publish.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+
+export class PublishedAddresses {
+  readonly #context: Pick<OrchestratorContext, 'init' | 'observations' | 'state'>;
+  /** By cluster. */
+  readonly #reported = new Map<string, readonly PublishedAddress[]>();
+  #forParent: readonly PublishedAddress[] | undefined;
+
+  constructor(context: Pick<OrchestratorContext, 'init' | 'observations' | 'state'>) {
+    this.#context = context;
+  }
+
+  noteReport(child: string, addresses: readonly PublishedAddress[]): void {
+    if (addresses.length === 0) this.#reported.delete(child);
+    else this.#reported.set(child, addresses);
+  }
+
+  /**
+   * `place`: as `at` in `PublishedPort`. The first address is that of a replica that works. A
+   * cluster without a session has none.
+   */
+  at(place: string): readonly string[] {
+    const { init, observations, state } = this.#context;
+    if (place === '')
+      return [...state.replicas.values()]
+        .sort((a, b) => Number(b.id === init.replica?.id) - Number(a.id === init.replica?.id))
+        .map(({ url }) => hostOf(url));
+    const [child = '', ...rest] = place.split('/');
+    const reported = observations.hasSession(child) ? this.#reported.get(child) : undefined;
+    return (reported ?? []).flatMap(({ address, at }) => (at === rest.join('/') ? address : []));
+  }
+
+  /** Undefined: none. The same object while nothing has changed. */
+  get forParent(): readonly PublishedAddress[] | undefined {
+    const places = new Set(this.#context.state.parentPublished.map(({ at }) => at));
+    const fresh = [...places]
+      .flatMap((at) => this.at(at).map((address) => ({ at, address })))
+      .slice(0, limits.publishedAddresses);
+    if (!isEqual(fresh, this.#forParent ?? [])) this.#forParent = fresh;
+    return this.#forParent;
+  }
+}
+
+/** `url`: `https://host:7443` or `https://[::1]:7443`. */
+function hostOf(url: string): string {
+  return (parseUrl(url)?.hostname ?? url).replace(/^\[|\]$/g, '');
+}

@@ -1,0 +1,305 @@
+/**
+ * The ports that this orchestrator and the clusters below it open for users of services (ADR 0031).
+ * An orchestrator tells each of its clusters what to open, and the cluster stores it. So the ports
+ * stay open while the parent is away.
+ *
+ *  U6. A cluster connects its users only with services that its parent has told it to publish.
+ */
+import { isEqual } from '../../../core/base/equal.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { DEFAULT_NAMESPACE, namespaceOf } from '../../../core/base/namespaces.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { hasFeature } from '../../../core/model/features.ts';
+import { ABOVE } from '../../../core/model/messages/connections.ts';
+import type { OpenPort, PortFailure, PublishedPort } from '../../../core/model/spec/publish.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { withoutChanges } from '../../../core/orchestrator/children/desired.ts';
+import type { ObservedChild } from '../../../core/orchestrator/children/observed-child.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { isForEachPlace } from '../../reconcile/core/places.ts';
+import { PublishedAddresses } from './published-addresses.ts';
+import { instancesOfOwnSite } from './site-scope.ts';
+
+export class PublishedPorts {
+  readonly addresses: PublishedAddresses;
+  readonly #context: OrchestratorContext;
+  /** What own services declare, by key. */
+  readonly #declared = new Map<string, ServiceSpec>();
+  /** Those of the parent included. The same object while nothing has changed. */
+  #all: readonly PublishedPort[] = [];
+  #here: readonly PublishedPort[] = [];
+  #ofParent: readonly PublishedPort[] = [];
+  #isOutdated = false;
+  /** The ports that each cluster has got last. */
+  readonly #sent = new Map<string, { session: string; ports: readonly PublishedPort[] }>();
+  /** What could not be opened here, and what clusters have reported. */
+  readonly #closed = new Map<string, readonly PortFailure[]>();
+  #closedForParent: readonly PortFailure[] | undefined;
+  /** Children that may lack something: they may have connected, or the ports have changed. */
+  readonly #due = new Set<string>();
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+    this.addresses = new PublishedAddresses(context);
+    context.feed.subscribe({
+      serviceChanged: (key) => this.#noteService(key),
+      serviceRemoved: (key) => this.#noteService(key),
+      childChanged: (name) => this.#due.add(name),
+      observationsReset: () => {
+        const { services } = context.state;
+        for (const key of new Set([...this.#declared.keys(), ...services.keys()]))
+          this.#noteService(key);
+      },
+    });
+  }
+
+  /** What this orchestrator opens itself. The same object while nothing has changed. */
+  get here(): readonly PublishedPort[] {
+    this.#refresh();
+    return this.#here;
+  }
+
+  /** What the cluster opens, or tells the clusters below it. */
+  portsOf(child: string): readonly PublishedPort[] {
+    this.#refresh();
+    return portsBelow(this.#all, child);
+  }
+
+  /**
+   * The service that the cluster asks for, by the name that it has here. Rejects what the cluster
+   * does not publish (U6).
+   */
+  findFor(child: string, service: string): string {
+    if (this.portsOf(child).some((port) => port.service === service))
+      return service.slice(ABOVE.length);
+    throw new CodedError('not_found', `service ${service} among those that ${child} publishes`);
+  }
+
+  /** The same for a replica of this orchestrator. */
+  findHere(service: string): string {
+    if (this.here.some((port) => port.service === service)) return service;
+    throw new CodedError('not_found', `service ${service} among those that are published here`);
+  }
+
+  /**
+   * Whether users of the service have to stay within their site (U7). `service`: as `findFor` or
+   * `findHere` returns it. `child`: the cluster that opens the port, or null for this orchestrator.
+   */
+  staysInSite(service: string, child: string | null): boolean {
+    if (child === null) return this.here.some((one) => one.service === service && one.staysInSite);
+    // If only some ports of a region may leave their site, the region tells them apart.
+    return this.portsOf(child).every((one) => one.service !== ABOVE + service || one.staysInSite);
+  }
+
+  /** Whether a port marks the service with this name as per-site, even before it is assigned. */
+  isPerSite(name: string): boolean {
+    return this.#portsNamed(name).some(({ staysInSite }) => staysInSite);
+  }
+
+  /**
+   * The keys under which the published service runs here. For one of an orchestrator above, these
+   * are its instances at this site. They publish the same port, unlike those of another service
+   * with the same name.
+   */
+  runningHere(service: string): readonly string[] {
+    if (!service.startsWith(ABOVE)) return [service];
+    const ports = this.#all.flatMap((one) => (one.service === service ? one.port : []));
+    return this.#context.state
+      .servicesOfParent(service.slice(service.lastIndexOf('/') + 1))
+      .filter(({ generation, specs }) =>
+        specs.get(generation)?.publish.some(({ port }) => ports.includes(port)),
+      )
+      .map(({ key }) => key);
+  }
+
+  /**
+   * Where the service with this name has open ports, here and below. An own service hides that of
+   * an orchestrator above.
+   */
+  openPortsOf(name: string): readonly OpenPort[] {
+    const closed = [...this.#closed.values()].flat();
+    return this.#portsNamed(name)
+      .filter((one) => !closed.some(({ reason: _, ...port }) => isEqual(port, one)))
+      .flatMap(({ at, host, port }) =>
+        this.addresses.at(at).map((address) => ({ at, address, port, ...(host && { host }) })),
+      );
+  }
+
+  /** What this replica could not open. */
+  closedHere(ports: readonly PortFailure[]): void {
+    this.#noteClosed('', ports);
+  }
+
+  /** What the cluster has reported: ports that are closed there and below it. */
+  closedAt(child: string, ports: readonly PortFailure[]): void {
+    const published = this.portsOf(child);
+    const known = ports.filter(({ reason, ...port }) =>
+      published.some((one) => isEqual(one, port)),
+    );
+    const seenFromHere = known.map(({ at, service, ...port }) => ({
+      ...port,
+      at: at === '' ? child : `${child}/${at}`,
+      service: service.slice(ABOVE.length),
+    }));
+    this.#noteClosed(child, seenFromHere);
+  }
+
+  /** Those of the parent. Undefined: none. The same object while nothing has changed. */
+  get closedForParent(): readonly PortFailure[] | undefined {
+    return this.#closedForParent;
+  }
+
+  /** Why users cannot reach an own service everywhere. Empty: they can. */
+  problemOf(service: string): string {
+    const { children, name } = this.#context.state;
+    for (const place of this.#declared.get(service)?.publish.flatMap(({ at }) => at) ?? []) {
+      const [first = ''] = place.split('/');
+      if (place !== name && children.get(first)?.record.kind !== 'cluster')
+        return `its port cannot open at ${place}: there is no cluster ${first}`;
+    }
+    const closed = [...this.#closed.values()].flat().find((port) => port.service === service);
+    return closed ? this.#describe(closed) : this.#findPortWithoutInstance(service);
+  }
+
+  /** Called after each input. */
+  sendDue(): void {
+    this.#refresh();
+    for (const name of this.#due) {
+      const link = this.#context.observations.children.get(name);
+      if (link) this.#send(name, link);
+    }
+    this.#due.clear();
+  }
+
+  /** The child was removed. */
+  withdraw(name: string, link: ObservedChild): void {
+    if (link.session !== null && this.#sent.get(name)?.ports.length)
+      this.#sendPorts(name, link, link.session, []);
+    this.#sent.delete(name);
+    this.addresses.noteReport(name, []);
+    this.#noteClosed(name, []);
+  }
+
+  #portsNamed(name: string): readonly PublishedPort[] {
+    this.#refresh();
+    const isOwn = this.#context.state.services.has(name);
+    return this.#all.filter(({ service }) =>
+      isOwn ? service === name : service.endsWith(ABOVE + name),
+    );
+  }
+
+  /** Explains a port at a site where the per-site service does not run. Empty: there is none. */
+  #findPortWithoutInstance(service: string): string {
+    if (!this.#declared.has(service)) return '';
+    const { state } = this.#context;
+    const instances = state.instancesOf(service);
+    const children = new Set(instances.map(({ child }) => child));
+    const hasInstance = (at: string) =>
+      at === ''
+        ? instancesOfOwnSite(state, instances).length > 0
+        : children.has(at.split('/')[0] ?? '');
+    const port = this.#portsNamed(service).find((one) => one.staysInSite && !hasInstance(one.at));
+    if (!port || instances.length === 0) return '';
+    return `port ${port.port} at ${port.at || state.name} has no instance at its site; to reach other sites, set scope: anywhere in publish`;
+  }
+
+  #send(name: string, link: ObservedChild): void {
+    const { session, software, via } = link;
+    if (this.#context.state.children.get(name)?.record.kind !== 'cluster') return;
+    // It came with the same release as tasks.
+    if (session === null || via !== null || !hasFeature(software, 'tasks')) return;
+    const sent = this.#sent.get(name);
+    // An older cluster would refuse the whole message because of one name with a namespace.
+    const ports = this.portsOf(name).filter(
+      ({ service }) =>
+        hasFeature(software, 'access') ||
+        namespaceOf(service.replaceAll(ABOVE, '')) === DEFAULT_NAMESPACE,
+    );
+    // A cluster that connects again may have others from before.
+    if (sent?.session !== session || !isEqual(sent.ports, ports))
+      this.#sendPorts(name, link, session, ports);
+  }
+
+  #sendPorts(
+    child: string,
+    link: ObservedChild,
+    session: string,
+    ports: readonly PublishedPort[],
+  ): void {
+    this.#sent.set(child, { session, ports });
+    const message = {
+      ...withoutChanges(this.#context.state, link, session),
+      published: [...ports],
+    };
+    this.#context.emit({ type: 'sendToChild', child, message });
+  }
+
+  /** `place`: the cluster that has reported them, or this replica if it is empty. */
+  #noteClosed(place: string, ports: readonly PortFailure[]): void {
+    const before = this.#closed.get(place) ?? [];
+    if (isEqual(before, ports)) return;
+    if (ports.length > 0) this.#closed.set(place, ports);
+    else this.#closed.delete(place);
+    const isNew = (port: PortFailure) => !before.some((one) => isEqual(one, port));
+    for (const port of ports.filter(({ service }) => !service.startsWith(ABOVE)).filter(isNew))
+      this.#context.addEvent({
+        level: 'warning',
+        subject: `service/${port.service}`,
+        message: this.#describe(port),
+      });
+    for (const { service: name } of [...before, ...ports])
+      if (!name.startsWith(ABOVE)) this.#context.emit({ type: 'changed', kind: 'service', name });
+    const all = [...this.#closed.values()].flat();
+    const ofParent = all.filter(({ service }) => service.startsWith(ABOVE));
+    this.#closedForParent = ofParent.length > 0 ? ofParent.slice(0, limits.closedPorts) : undefined;
+  }
+
+  #describe({ at, port, reason }: PortFailure): string {
+    return `port ${port} is closed at ${at || this.#context.state.name}: ${reason}`;
+  }
+
+  #noteService(key: string): void {
+    const spec = publishingSpec(this.#context.state, key);
+    if (spec === this.#declared.get(key)) return;
+    if (spec) this.#declared.set(key, spec);
+    else this.#declared.delete(key);
+    this.#isOutdated = true;
+  }
+
+  #refresh(): void {
+    const { name, parentPublished } = this.#context.state;
+    if (!this.#isOutdated && this.#ofParent === parentPublished) return;
+    this.#isOutdated = false;
+    this.#ofParent = parentPublished;
+    const own = [...this.#declared].flatMap(([service, spec]) =>
+      spec.publish.flatMap(({ at, certificate: _, scope, ...port }) =>
+        (at.length === 0 ? [''] : at).map((place) => ({
+          ...port,
+          at: place === name ? '' : place,
+          service,
+          ...(isForEachPlace(spec) && scope !== 'anywhere' && { staysInSite: true as const }),
+        })),
+      ),
+    );
+    this.#all = [...own, ...parentPublished].slice(0, limits.publishedPorts);
+    this.#here = this.#all.filter(({ at }) => at === '');
+    for (const child of this.#context.observations.children.keys()) this.#due.add(child);
+  }
+}
+
+/** Undefined: the service publishes nothing. The spec of an instance of the parent counts there. */
+function publishingSpec({ services }: OrchestratorState, key: string): ServiceSpec | undefined {
+  const service = services.get(key);
+  if (!service || service.owner === 'parent' || service.deleting) return undefined;
+  const spec = service.specs.get(service.generation);
+  return spec?.publish.length ? spec : undefined;
+}
+
+/** The same ports from the view of a cluster. */
+function portsBelow(ports: readonly PublishedPort[], child: string): readonly PublishedPort[] {
+  return ports.flatMap(({ at, service, ...port }) => {
+    const [first, ...rest] = at.split('/');
+    return first === child ? { ...port, at: rest.join('/'), service: ABOVE + service } : [];
+  });
+}

@@ -1,0 +1,69 @@
+/**
+ * The sizes of the flow-control windows at the receiving end of a tunnel (ADR 0031).
+ *
+ * A small window wastes a fast link. A large window fills the queues of a slow link, and all other
+ * data waits behind them. So the window of the session follows the product of bandwidth and delay,
+ * which the receiver measures with pings, as gRPC does.
+ *
+ *  U3. A slow reader delays only its own stream, and a large transfer delays other streams by a
+ *      few round trips.
+ */
+import { limits } from '../../../core/base/limits/limits.ts';
+
+export interface ReceiveWindows {
+  /** Data on its way, for all streams together. */
+  readonly sessionBytes: number;
+  /** Data on its way or unread, for each stream. */
+  readonly streamBytes: number;
+  /** The round trip with empty queues: the shortest one since the tunnel was last idle. */
+  readonly baseRoundTripMs: number;
+}
+
+/** What the receiver has measured during one ping. */
+export interface WindowSample {
+  readonly roundTripMs: number;
+  readonly receivedBytes: number;
+  /** Of all streams, at the end. */
+  readonly unreadBytes: number;
+}
+
+/** The initial size in HTTP/2 (RFC 9113, section 6.9.2). */
+const SMALLEST_BYTES = 65_535;
+const IDLE_BYTES = 1_024;
+/** Below this, the programs at both ends cause the delay, not the link. */
+const SHORTEST_ROUND_TRIP_MS = 20;
+/**
+ * The window holds the data of so many round trips. The receiver renews it when half is used, so it
+ * needs more than two to grow.
+ */
+const ROUND_TRIPS = 3;
+
+export const FIRST_WINDOWS: ReceiveWindows = {
+  sessionBytes: SMALLEST_BYTES,
+  streamBytes: limits.tunnelWindowBytes,
+  baseRoundTripMs: Number.POSITIVE_INFINITY,
+};
+
+export function resizeWindows(windows: ReceiveWindows, sample: WindowSample): ReceiveWindows {
+  // A ping without data beside it has found empty queues. It shows if the way has become longer.
+  const isIdle = sample.receivedBytes < IDLE_BYTES;
+  const baseRoundTripMs = Math.min(
+    isIdle ? Number.POSITIVE_INFINITY : windows.baseRoundTripMs,
+    sample.roundTripMs,
+  );
+  const allowedMs = ROUND_TRIPS * Math.max(baseRoundTripMs, SHORTEST_ROUND_TRIP_MS);
+  const fitting = Math.round((sample.receivedBytes / Math.max(sample.roundTripMs, 1)) * allowedMs);
+  // Only a late answer shrinks the window. Few bytes alone may mean an idle sender.
+  const wanted = sample.roundTripMs > allowedMs ? fitting : Math.max(fitting, windows.sessionBytes);
+  return {
+    sessionBytes: Math.min(Math.max(wanted, SMALLEST_BYTES), limits.tunnelWindowBytes),
+    streamBytes: sizeStreamWindow(windows.streamBytes, sample.unreadBytes),
+    baseRoundTripMs,
+  };
+}
+
+/** Streams get small windows while many readers have stopped. The gap prevents flapping. */
+function sizeStreamWindow(presentBytes: number, unreadBytes: number): number {
+  if (unreadBytes > limits.tunnelUnreadBytes) return SMALLEST_BYTES;
+  return unreadBytes < limits.tunnelUnreadBytes / 2 ? limits.tunnelWindowBytes : presentBytes;
+}

@@ -1,0 +1,63 @@
+/**
+ * The users that reach the instances of this node through Tendril (ADR 0031). The kernel sees their
+ * connections come from this machine. So they are counted here, at their origin and with the round
+ * trip of the whole way.
+ */
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { UserConnections } from '../../../core/model/spec/self-organising.ts';
+
+export interface RemoteConnection {
+  readonly address: string;
+  /** Of the whole way. Null: it is not measured yet. */
+  readonly roundTripMs: () => number | null;
+}
+
+/** The node connects to its programs from this address. */
+const OWN_ADDRESS = '127.0.0.1';
+
+export class RemoteUsers {
+  /** By instance: the open connections, and those that have closed since the last reading. */
+  readonly #connections = new Map<string, Map<RemoteConnection, 'open' | 'closed'>>();
+
+  opened(instance: string, connection: RemoteConnection): void {
+    const connections = this.#connections.get(instance) ?? new Map();
+    this.#connections.set(instance, connections);
+    if (connections.size < limits.measuredUsers) connections.set(connection, 'open');
+  }
+
+  closed(instance: string, connection: RemoteConnection): void {
+    const connections = this.#connections.get(instance);
+    if (connections?.has(connection)) connections.set(connection, 'closed');
+  }
+
+  /** By instance. A closed connection is in one reading. */
+  read(): ReadonlyMap<string, UserConnections> {
+    const readings = new Map<string, UserConnections>();
+    for (const [instance, connections] of this.#connections) {
+      const roundTrips = [...connections.keys()].flatMap(({ address, roundTripMs }) => {
+        const latencyMs = roundTripMs();
+        return latencyMs === null ? [] : { address, latencyMs };
+      });
+      for (const [connection, state] of connections)
+        if (state === 'closed') connections.delete(connection);
+      const connected = new Set([...connections.keys()].map(({ address }) => address));
+      readings.set(instance, { connected: [...connected], roundTrips });
+      if (connections.size === 0) this.#connections.delete(instance);
+    }
+    return readings;
+  }
+}
+
+/** Replaces the connections of this node, which the kernel has measured, with their users. */
+export function withRemoteUsers(
+  measured: UserConnections,
+  remote: UserConnections | undefined,
+): UserConnections {
+  if (remote === undefined) return measured;
+  const connected = measured.connected.filter((address) => address !== OWN_ADDRESS);
+  const roundTrips = measured.roundTrips.filter(({ address }) => address !== OWN_ADDRESS);
+  return {
+    connected: [...new Set([...connected, ...remote.connected])],
+    roundTrips: [...roundTrips, ...remote.roundTrips],
+  };
+}

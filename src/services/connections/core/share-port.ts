@@ -1,0 +1,24 @@
+import type { PortFailure, PublishedPort } from '../../../core/model/spec/publish.ts';
+
+/**
+ * Which of these services get the port that all of them publish. Those with different hosts can
+ * share it, because the user's TLS connection names the host.
+ */
+export function sharePort(published: readonly PublishedPort[]): {
+  readonly open: readonly PublishedPort[];
+  readonly closed: readonly PortFailure[];
+} {
+  const open: PublishedPort[] = [];
+  const closed: PortFailure[] = [];
+  for (const port of published) {
+    const { host, service } = port;
+    const rival = open.find((one) => !one.host || !host || one.host === host);
+    if (!rival) open.push(port);
+    else if (rival.service !== service || rival.host !== host)
+      closed.push({
+        ...port,
+        reason: `service ${rival.service} has it${host ? '' : ', and only services with a host can share a port'}`,
+      });
+  }
+  return { open, closed };
+}

@@ -1,0 +1,53 @@
+/**
+ * Keeps connections to `per-cluster` and `per-node` services within one site (ADR 0052). Their
+ * instances usually hold the data of their site, so they are not interchangeable.
+ *
+ *  U7. A connection to such a service reaches only an instance at the site where it starts, unless
+ *      it has `scope: anywhere`. This depends on the spec, never on which instances exist.
+ */
+import type { ConnectionScope } from '../../../core/model/messages/connections.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { isForEachPlace } from '../../reconcile/core/places.ts';
+
+export function staysInSite(
+  { generation, specs }: ServiceRecord,
+  scope?: ConnectionScope,
+): boolean {
+  const spec = specs.get(generation);
+  return scope !== 'anywhere' && spec !== undefined && isForEachPlace(spec);
+}
+
+/**
+ * Whether the instance is at the site of `child`. The nodes of this orchestrator form one site. A
+ * cluster may contain several sites, and applies the same rule to its own children.
+ */
+export function isAtSiteOf(
+  state: OrchestratorState,
+  child: string,
+  instance: InstanceRecord,
+): boolean {
+  return isNode(state, child) ? isNode(state, instance.child) : instance.child === child;
+}
+
+/**
+ * The instances that this orchestrator may offer in DNS and at its published ports: those on its
+ * own nodes. An orchestrator without nodes is not a site, and offers all instances below it.
+ */
+export function instancesOfOwnSite(
+  state: OrchestratorState,
+  instances: readonly InstanceRecord[],
+): readonly InstanceRecord[] {
+  return isSite(state) ? instances.filter(({ child }) => isNode(state, child)) : instances;
+}
+
+/** Based on membership, so a node that is offline, cordoned or draining still counts. */
+export function isSite({ children }: OrchestratorState): boolean {
+  for (const { record } of children.values())
+    if (record.kind === 'node' && !record.isFree) return true;
+  return false;
+}
+
+export function isNode({ children }: OrchestratorState, child: string | null): boolean {
+  return children.get(child ?? '')?.record.kind === 'node';
+}

@@ -1,0 +1,32 @@
+/** In which order a node tries the instances of a used service (ADR 0031). */
+import type { ServiceTarget, TargetChoice } from '../../../core/model/messages/connections.ts';
+
+/** How a node has reached an instance so far. */
+export interface TargetRecord {
+  /** How long its last connection took to open. */
+  readonly delayMs: number;
+  /** It has not answered, so it is tried last until then. */
+  readonly avoidedUntilMs: number;
+}
+
+export const NEW_TARGET: TargetRecord = { delayMs: 0, avoidedUntilMs: 0 };
+
+/** `turn`: counts the connections, so that equal instances are used equally. */
+export function orderTargets(
+  targets: readonly ServiceTarget[],
+  choose: TargetChoice,
+  recordOf: (id: string) => TargetRecord,
+  { nowMs, turn }: { readonly nowMs: number; readonly turn: number },
+): readonly ServiceTarget[] {
+  const first = targets.length === 0 ? 0 : turn % targets.length;
+  const rank = ({ id, isHere, isSilent }: ServiceTarget): number => {
+    const { avoidedUntilMs, delayMs } = recordOf(id);
+    if (isSilent || avoidedUntilMs > nowMs) return Number.MAX_VALUE;
+    if (choose === 'round-robin') return 0;
+    if (isHere) return -1;
+    return choose === 'nearest' ? delayMs : 0;
+  };
+  return [...targets.slice(first), ...targets.slice(0, first)].toSorted(
+    (a, b) => rank(a) - rank(b),
+  );
+}

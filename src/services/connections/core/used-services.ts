@@ -1,0 +1,262 @@
+/**
+ * Which instances an instance may connect with (ADR 0031). An instance in a cluster may consist of
+ * several copies there. A target is an instance or one of its copies.
+ *
+ *  U1. An instance gets a connection only with a service that its own service declares to use.
+ *  U8. A cluster's own services reach only what the owner shares with sites, or what runs there.
+ */
+import { levelOf } from '../../../core/base/ids.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { DEFAULT_NAMESPACE, namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import {
+  ABOVE,
+  type ConnectionScope,
+  type ServiceTarget,
+} from '../../../core/model/messages/connections.ts';
+import { isSharedWithSites, SITES } from '../../../core/model/spec/sharing.ts';
+import { isSharedWith } from '../../../core/orchestrator/access/namespace-borders.ts';
+import { isSilent } from '../../../core/orchestrator/children/failure-detection.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { isForEachPlace } from '../../reconcile/core/places.ts';
+import { assignmentOf, parentKey } from '../../reconcile/core/services.ts';
+import { instancesOfOwnSite, isAtSiteOf, isNode, staysInSite } from './site-scope.ts';
+
+/** Who uses which service. */
+export interface ServiceUse {
+  readonly child: string;
+  /** Missing if the cluster `child` has declared the instance, and so has checked the use. */
+  readonly instance?: string | undefined;
+  readonly service: string;
+  /** Counts only without `instance`. Otherwise the spec of the instance has the scope. */
+  readonly scope?: ConnectionScope;
+}
+
+export interface UsedService {
+  /** Its ready instances at this orchestrator. Null: the parent knows them. */
+  readonly instances: readonly InstanceRecord[] | null;
+  /** For the parent: the id that it has for the instance that connects. */
+  readonly assignment?: string | undefined;
+  readonly scope?: ConnectionScope;
+  /** Whether `instances` is limited to the site of the child (U7). */
+  readonly isPerSite?: boolean;
+}
+
+/** Throws `not_found` if the use is not declared (U1), or the service is not shared (NS4). */
+export function findUsedService(context: ViewContext, use: ServiceUse): UsedService {
+  const { state } = context;
+  const { child, instance, service } = use;
+  const { owner, scope } =
+    instance === undefined ? { owner: null, scope: use.scope } : findDeclaration(context, use);
+  if (owner?.owner === 'parent') return findAbove(context, { ...use, scope }, assignmentOf(owner));
+  if (instance === undefined && state.children.get(child)?.record.kind !== 'cluster')
+    throw new CodedError('not_found', 'an instance of this node');
+  const user = owner ? namespaceOf(owner.service) : DEFAULT_NAMESPACE;
+  // Only `default` reaches across levels. Other namespaces of the same name are unrelated.
+  const crossesLevels = user === DEFAULT_NAMESPACE && namespaceOf(service) === DEFAULT_NAMESPACE;
+  const used = state.services.get(service);
+  // The same for a service that does not exist, so that a site learns nothing about other services.
+  const missing = () =>
+    new CodedError('not_found', `service ${service}${owner ? '' : ` with sharedWith: [${SITES}]`}`);
+  if (used?.owner === 'user' && (owner ? isSharedWith(used, user) : crossesLevels)) {
+    if (isWithheld(use, used) && !state.instancesOf(used.key).some((one) => one.child === child))
+      throw missing();
+    const instances = reachableInstances(context, { ...use, scope }, used);
+    return { instances, isPerSite: staysInSite(used, scope) };
+  }
+  if (state.upstream === null || !crossesLevels) throw missing();
+  return findAbove(context, { ...use, scope }, undefined);
+}
+
+/** A site resolves the per-site services that it runs by itself, so they never need the uplink. */
+function findAbove(
+  context: ViewContext,
+  use: ServiceUse,
+  assignment: string | undefined,
+): UsedService {
+  const { scope } = use;
+  // An empty id has the level of the parent, which is next in the lookup of a name.
+  const assigned = assignedServices(context.state, assignment ?? '', use.service);
+  const perSite = assigned.filter((one) => !one.deleting && staysInSite(one, scope));
+  if (perSite.length === 0) return { instances: null, assignment, scope };
+  const instances = perSite.flatMap((one) => reachableInstances(context, use, one));
+  return { instances, isPerSite: true };
+}
+
+/** Whether a cluster asks for a service of its own, and the owner has not shared this one (U8). */
+function isWithheld({ instance }: ServiceUse, { generation, specs }: ServiceRecord): boolean {
+  return instance === undefined && !isSharedWithSites(specs.get(generation));
+}
+
+function reachableInstances(
+  context: ViewContext,
+  use: ServiceUse,
+  service: ServiceRecord,
+): readonly InstanceRecord[] {
+  const { state } = context;
+  const { child, scope } = use;
+  if (!staysInSite(service, scope) && !isWithheld(use, service))
+    return readyInstances(context, service.key);
+  // A cluster knows which of its copies are ready. Its report only says whether all of them are.
+  const instances = isNode(state, child)
+    ? readyInstances(context, service.key)
+    : state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
+  return instances.filter((one) => isAtSiteOf(state, child, one));
+}
+
+/**
+ * The instances with which the child may connect. `above`: what the parent lists, if it knows the
+ * service. So instances of the same site are reached without it.
+ */
+export function targetsFor(
+  context: ViewContext,
+  use: ServiceUse,
+  { instances, scope }: UsedService,
+  above: readonly ServiceTarget[],
+): readonly ServiceTarget[] {
+  const here = (found: readonly InstanceRecord[]): ServiceTarget[] =>
+    found.flatMap((instance) => targetsOf(context, instance, use.child));
+  if (instances !== null) return here(instances);
+  return above.flatMap((one) => {
+    if (!one.isHere) return { ...one, id: ABOVE + one.id };
+    const assigned = context.state.services.get(parentKey(one.id));
+    return assigned ? here(reachableInstances(context, { ...use, scope }, assigned)) : [];
+  });
+}
+
+/** For an empty list of targets: throws `no_local_instance` if the reason is U7. */
+export function checkLocalInstance(
+  { state }: ViewContext,
+  { child, service }: ServiceUse,
+  { isPerSite, scope }: UsedService,
+): void {
+  if (!(isPerSite ?? state.servicesOfParent(service).some((one) => staysInSite(one, scope))))
+    return;
+  const site = isNode(state, child) ? state.name : child;
+  throw new CodedError(
+    'no_local_instance',
+    `connections to ${service} stay within ${site}, unless uses says scope: anywhere`,
+  );
+}
+
+/** `asking`: the child that wants to connect. Null: this orchestrator, for a user. */
+export function targetsOf(
+  context: ViewContext,
+  instance: InstanceRecord,
+  asking: string | null,
+): readonly ServiceTarget[] {
+  const { nowMs, observations } = context;
+  const { child, id } = instance;
+  if (child === asking) return [{ id, isHere: true }];
+  const link = observations.children.get(child ?? '');
+  const isHeard = link !== undefined && link.session !== null && !isSilent(link, nowMs);
+  const silence = isHeard ? {} : { isSilent: true };
+  return copiesOf(context, instance).map((copy) => ({ id: copy, isHere: false, ...silence }));
+}
+
+/**
+ * `service`: as in `PublishedPort`. `child`: the cluster that opens the port, or null for this
+ * orchestrator.
+ */
+export function readyForUsers(
+  context: ViewContext,
+  service: string,
+  child: string | null,
+): readonly InstanceRecord[] {
+  const { published, state } = context;
+  const ready = published.runningHere(service).flatMap((key) => readyInstances(context, key));
+  if (!published.staysInSite(service, child)) return ready;
+  // A cluster needs no help to reach its own instances.
+  return child === null ? instancesOfOwnSite(state, ready) : [];
+}
+
+/** Whether the target is this instance, or one of its copies. */
+export function standsFor(instance: string, target: string): boolean {
+  return target === instance || target.startsWith(`${instance}.`);
+}
+
+/** The instance that stands for the target. */
+export function findInstance(state: OrchestratorState, target: string): InstanceRecord | undefined {
+  const found = state.instances.get(target);
+  if (found || levelOf(target) === 0) return found;
+  return findInstance(state, target.slice(0, target.lastIndexOf('.')));
+}
+
+/** See `readyCopies` in `InstanceReport`. `service`: an instance of the parent. */
+export function copiesForParent(
+  context: ViewContext,
+  service: ServiceRecord,
+): string[] | undefined {
+  const spec = service.specs.get(service.generation);
+  if (!spec?.ports.length || !(isForEachPlace(spec) || spec.selfOrganising)) return undefined;
+  const copies = readyInstances(context, service.key).flatMap((one) => copiesOf(context, one));
+  return copies.length > 1 ? copies.slice(0, limits.listedCopies) : undefined;
+}
+
+function copiesOf({ observations }: ViewContext, instance: InstanceRecord): readonly string[] {
+  const reported = observations.reportOf(instance)?.readyCopies ?? [instance.id];
+  return reported.filter((copy) => standsFor(instance.id, copy));
+}
+
+/**
+ * The instances of the service that the parent has assigned to this cluster. They replace the
+ * parent's list if the cluster restarts while it is cut off. `assignment`: as in `UsedService`.
+ */
+export function assignedTargets(
+  state: OrchestratorState,
+  assignment: string | undefined,
+  service: string,
+): readonly ServiceTarget[] {
+  const assigned = assignedServices(state, assignment, service);
+  return assigned.map((one) => ({ id: assignmentOf(one), isHere: true }));
+}
+
+/** Those that were declared at the same level as `assignment`, or at any level without it. */
+function assignedServices(
+  state: OrchestratorState,
+  assignment: string | undefined,
+  service: string,
+): readonly ServiceRecord[] {
+  const isMeant = (id: string) => assignment === undefined || levelOf(id) === levelOf(assignment);
+  const user = namespaceOfId(assignment ?? '');
+  return state
+    .servicesOfParent(service)
+    .filter((one) => isSharedWith(one, user) && isMeant(assignmentOf(one)));
+}
+
+/** Whether the service has no instance while it has no users. */
+export function runsOnDemand({ services }: OrchestratorState, name: string): boolean {
+  const service = services.get(name);
+  return service?.specs.get(service.generation)?.selfOrganising?.min === 0;
+}
+
+/** The ready copies of an instance of the parent. `assignment`: its id there. */
+export function readyCopies(context: ViewContext, assignment: string): readonly InstanceRecord[] {
+  return readyInstances(context, parentKey(assignment));
+}
+
+function findDeclaration(
+  { state }: ViewContext,
+  { child, instance: id = '', service: used }: ServiceUse,
+): { readonly owner: ServiceRecord; readonly scope: ConnectionScope } {
+  const instance = state.instances.get(id);
+  const service = state.services.get(instance?.service ?? '');
+  const spec = service?.specs.get(instance?.generation ?? 0);
+  const use = spec?.uses.find((one) => one.service === used);
+  if (!service || instance?.child !== child || !use)
+    throw new CodedError('not_found', `service ${used} among those that ${id} uses`);
+  return { owner: service, scope: use.scope };
+}
+
+export function readyInstances(
+  { observations, state }: ViewContext,
+  key: string,
+): InstanceRecord[] {
+  return state.instancesOf(key).filter((instance) => {
+    const report = observations.reportOf(instance);
+    const isReady = report?.state === 'RUNNING' && report.ready !== false;
+    return instance.leaving === null && isReady && report.endpoints.length > 0;
+  });
+}

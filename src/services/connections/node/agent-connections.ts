@@ -1,0 +1,161 @@
+/** Connects the instances of this node with others. Most of it is loaded for the first one. */
+
+import type { Duplex } from 'node:stream';
+import { listenToDatagrams } from '../../../adapters/streams/datagrams.ts';
+import { join } from '../../../adapters/streams/join.ts';
+import {
+  type Listener,
+  listenLocally,
+  listenToPeers,
+} from '../../../adapters/streams/listeners.ts';
+import type { Agent } from '../../../core/agent/agent.ts';
+import { levelOf } from '../../../core/base/ids.ts';
+import { namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { ConnectionView } from '../../../core/model/messages/connections.ts';
+import { isSwitchingOver } from '../../../core/model/messages/live-migration.ts';
+import { mayUse } from '../../../core/model/spec/sharing.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { allowOptimiser } from '../../../server/up/optimiser.ts';
+import type { HostCertificates } from './host-certificates.ts';
+import type {
+  ConnectedInstances,
+  NodeConnections,
+  NodeConnectionsComponents,
+  OtherStreams,
+} from './node-connections.ts';
+import type { ServiceProxySupport } from './service-proxy.ts';
+
+/** Called for the first connection. */
+export type OpenConnections = (
+  components: Pick<NodeConnectionsComponents, 'address' | 'clock' | 'instances' | 'peerUrl'>,
+) => Promise<NodeConnections>;
+
+export interface AgentConnectionsInit {
+  readonly agent: () => Agent;
+  readonly certificates: HostCertificates;
+  /** 0: other nodes cannot dial this one. */
+  readonly peerPort: number;
+  /** Of this machine, for other nodes. */
+  readonly address: () => string;
+}
+
+export class AgentConnections {
+  readonly support: ServiceProxySupport;
+  readonly #clock: Clock;
+  readonly #open: OpenConnections;
+  readonly #init: AgentConnectionsInit;
+  #opening: Promise<NodeConnections> | null = null;
+  #peers: Listener | null = null;
+
+  constructor(
+    {
+      clock,
+      openConnections,
+    }: { readonly clock: Clock; readonly openConnections: OpenConnections },
+    init: AgentConnectionsInit,
+  ) {
+    this.#clock = clock;
+    this.#open = openConnections;
+    this.#init = init;
+    this.support = {
+      connect: async (...use) => (await this.opened()).connect(...use),
+      forget: (instance) => void this.#opening?.then((opened) => opened.forget(instance)),
+      readRemoteUsers: async () => (await this.#opening)?.remoteUsers.read() ?? new Map(),
+      listen: listenForBoth,
+      join,
+    };
+  }
+
+  async start(): Promise<void> {
+    const { peerPort } = this.#init;
+    if (peerPort === 0) return;
+    this.#peers = await listenToPeers(peerPort, async (socket) =>
+      (await this.opened()).servePeer(socket),
+    );
+  }
+
+  /** Serves the orchestrator, over a connection that this node has dialled. */
+  async serve(socket: Duplex, head: Buffer, others: OtherStreams): Promise<void> {
+    (await this.opened()).serveOrchestrator(socket, head, others);
+  }
+
+  async views(): Promise<readonly ConnectionView[]> {
+    return (await this.#opening)?.views() ?? [];
+  }
+
+  async stop(): Promise<void> {
+    this.#peers?.close();
+    (await this.#opening)?.close();
+  }
+
+  opened(): Promise<NodeConnections> {
+    const { address, agent, certificates, peerPort } = this.#init;
+    if (this.#opening === null) allowOptimiser();
+    this.#opening ??= this.#open({
+      address,
+      clock: this.#clock,
+      instances: connectedInstances(agent, certificates),
+      peerUrl: () => (peerPort === 0 ? null : `https://${address()}:${peerPort}`),
+    });
+    return this.#opening;
+  }
+}
+
+/** For TCP and UDP. */
+const listenForBoth: ServiceProxySupport['listen'] = async (place, accept) => {
+  const streams = await listenLocally(place, (connection) => accept(connection, 'tcp'));
+  const datagrams = await listenToDatagrams(place, (stream) => accept(stream, 'udp')).catch(
+    (error: unknown) => {
+      streams.close();
+      throw error;
+    },
+  );
+  return {
+    close: () => {
+      streams.close();
+      datagrams.close();
+    },
+  };
+};
+
+function connectedInstances(
+  agent: () => Agent,
+  certificates: HostCertificates,
+): ConnectedInstances {
+  const specsOf = (id: string) =>
+    agent()
+      .assignmentsOf(id)
+      .map(({ spec }) => spec);
+  return {
+    endpointOf: (id, { name: wanted, protocol }) => {
+      const ports = specsOf(id).flatMap((spec) => spec.ports);
+      const port = ports.find(
+        (one) => one.protocol === protocol && (wanted === undefined || one.name === wanted),
+      );
+      const report = agent().reports.get(id);
+      if (isSwitchingOver(report?.migration))
+        throw new CodedError('unavailable', `${id} is switching over to another node`);
+      // Other nodes may have an old list, with an instance that stops or fails its checks.
+      if (report?.state !== 'RUNNING' || report.ready === false) return undefined;
+      return report.endpoints.find(({ name }) => name === port?.name);
+    },
+    instancesHere: (id, service) =>
+      agent().assignments.flatMap((one) =>
+        one.service === service &&
+        levelOf(one.id) === levelOf(id) &&
+        mayUse(namespaceOfId(id), namespaceOf(service), one.spec)
+          ? one.id
+          : [],
+      ),
+    isMeasured: (id) => specsOf(id).some(({ selfOrganising }) => selfOrganising),
+    certificateFor: (id, host) => {
+      const [assignment] = agent().assignmentsOf(id);
+      return assignment ? certificates.find(assignment, host) : null;
+    },
+    useOf: (id, service) =>
+      specsOf(id)
+        .flatMap((spec) => spec.uses)
+        .find((use) => use.service === service),
+  };
+}

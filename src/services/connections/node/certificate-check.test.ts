@@ -1,0 +1,41 @@
+import { beforeAll, expect, test } from 'vitest';
+import { Authority, makeAuthority } from '../../../adapters/tls/authority.ts';
+import { makeKey } from '../../../adapters/tls/certificate-request.ts';
+import { VoterCipher } from '../../../adapters/tls/voter-cipher.ts';
+import { sealSecret } from '../../../core/kinds/secret/seal.ts';
+import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
+import { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { sha256 } from '../../../drivers/sha256.ts';
+import { certificateProblems } from './certificate-check.ts';
+
+let cipher: VoterCipher;
+let data: { readonly certificate: string; readonly key: string };
+beforeAll(async () => {
+  const documents = await makeAuthority(Date.now());
+  const authority = new Authority(documents);
+  cipher = new VoterCipher(documents.caKeyPem);
+  const identity = await authority.makeServerIdentity(['shop.example.org'], Date.now());
+  data = { certificate: identity.certificatePem, key: identity.keyPem };
+});
+
+/** What is wrong if a service publishes the host with a secret that has these values. */
+function problemsOf(host: string, values: Readonly<Record<string, string>>): readonly string[] {
+  const state = new OrchestratorState(sha256);
+  const spec = sealSecret('shop-cert', { data: values }, cipher);
+  const times = { createdAtMs: 0, updatedAtMs: 0 };
+  state.putResource({ kind: 'Secret', name: 'shop-cert', labels: {}, spec, ...times });
+  const publish = [{ port: 443, host, certificate: 'shop-cert' }];
+  const service = serviceSpecSchema.parse({ runtime: 'process', command: ['x'], publish });
+  return certificateProblems(service, state, cipher).map(({ message }) => message);
+}
+
+test('a certificate has to fit its host and its key', async () => {
+  expect(problemsOf('shop.example.org', data)).toEqual([]);
+  expect(problemsOf('blog.example.org', data)).toEqual([
+    'secret shop-cert is for shop.example.org, not for blog.example.org',
+  ]);
+  expect(problemsOf('shop.example.org', { ...data, key: await makeKey() })).toEqual([
+    'the key in secret shop-cert belongs to another certificate',
+  ]);
+  expect(problemsOf('shop.example.org', { ...data, key: 'x' })[0]).toContain('both as PEM');
+});

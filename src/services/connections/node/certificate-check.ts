@@ -1,0 +1,41 @@
+/** Refuses certificates that users of a published host would not accept. */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
+import type { ErrorDetail } from '../../../core/model/errors.ts';
+import type { SecretCipher, SecretValues } from '../../../core/model/spec/secrets.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { secretNamed } from '../../reconcile/core/contents.ts';
+
+export function certificateProblems(
+  { publish }: ServiceSpec,
+  state: OrchestratorState,
+  cipher: SecretCipher,
+): readonly ErrorDetail[] {
+  return publish.flatMap(({ certificate = '', host = '' }, index) => {
+    const secret = secretNamed(state, certificate);
+    const message = secret && problemOf(certificate, secret, host, cipher);
+    return message ? { field: `spec.publish[${index}].certificate`, message } : [];
+  });
+}
+
+/** Null: there is none. */
+function problemOf(
+  name: string,
+  { text }: SealedSecretSpec,
+  host: string,
+  cipher: SecretCipher,
+): string | null {
+  try {
+    const [{ certificate = '', key = '' } = {}] = JSON.parse(cipher.open(text)) as SecretValues[];
+    const parsed = new X509Certificate(certificate);
+    if (parsed.checkHost(host) === undefined) {
+      const names = parsed.subjectAltName?.match(/(?<=DNS:)[^,]+/g)?.join(', ') ?? 'no host';
+      return `secret ${name} is for ${names}, not for ${host}`;
+    }
+    if (parsed.checkPrivateKey(createPrivateKey(key))) return null;
+    return `the key in secret ${name} belongs to another certificate`;
+  } catch {
+    return `secret ${name} needs a certificate and its key, both as PEM`;
+  }
+}

@@ -1,0 +1,214 @@
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../adapters/memory/clock.ts';
+import { MemoryDisk } from '../../../adapters/memory/disk.ts';
+import { MemoryStore } from '../../../adapters/memory/store.ts';
+import { systemClock } from '../../../adapters/system-clock/clock.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
+import { silentLogger } from '../../../ports/logger.ts';
+import type {
+  ContainerClient,
+  FirewallListener,
+  InstanceRules,
+} from '../../../ports/network-rules.ts';
+import { InstanceNetworks } from './instance-networks.ts';
+
+const GATEWAY = '172.17.0.1';
+const disk = () => new MemoryDisk(systemClock);
+
+/** A node after its start, and what it does on its machine. */
+async function startNode(
+  on: MemoryDisk,
+  obstacle: string | null = null,
+  taken = new Set<number>(),
+  running: ContainerClient | null = null,
+) {
+  const clock = new VirtualClock(0);
+  const listening: string[] = [];
+  let rules: readonly InstanceRules[] = [];
+  let port = 5000;
+  const firewall = {
+    isIntact: true,
+    checks: 0,
+    restored: 0,
+    closedInside: [] as unknown[],
+    watch: null as FirewallListener | null,
+  };
+  const networks = new InstanceNetworks({
+    clock,
+    connect: () => Promise.reject(new Error('no instance connects')),
+    forget: () => undefined,
+    readRemoteUsers: async () => new Map(),
+    listen: async (place) => {
+      if (taken.has(place.port)) throw new Error('EADDRINUSE');
+      listening.push(`${place.host}:${place.port}`);
+      return { close: () => undefined };
+    },
+    join: () => undefined,
+    hostPorts: { pick: async () => port++ },
+    logger: silentLogger,
+    rules: {
+      findObstacle: async () => obstacle,
+      replace: async (all) => {
+        rules = all;
+        firewall.isIntact = true;
+      },
+      isIntact: async () => ++firewall.checks > 0 && firewall.isIntact,
+      watch: (listener) => {
+        firewall.watch = listener;
+        return () => {
+          firewall.watch = null;
+        };
+      },
+      closeInside: async ({ pid }) => {
+        firewall.closedInside.push(pid);
+        return pid ? null : 'no process';
+      },
+    },
+    containerClient: async () => running,
+    onRestored: () => firewall.restored++,
+    store: new MemoryStore(on),
+    hostAddress: async (runtime) => (runtime === 'container' ? GATEWAY : null),
+  });
+  await networks.restore();
+  return { clock, firewall, networks, listening, rules: () => rules };
+}
+
+const uses = [{ service: 'order-db' }];
+const ports = [{ name: 'http', reach: 'services' }];
+const assignment = (id: string, spec: object) => ({
+  ...{ id, service: 'shop' },
+  spec: serviceSpecSchema.parse(spec),
+});
+const ofProcess = assignment('p-1', { runtime: 'process', command: ['x'], uses, ports });
+const ofContainer = assignment('c-1', { runtime: 'container', image: 'x', uses });
+
+it('gives each instance an address for each used service, also after a restart', async () => {
+  const machine = disk();
+  const first = await startNode(machine);
+  const opened = await first.networks.open(ofProcess, { http: 80 });
+  expect(opened.network?.hosts).toEqual({ 'order-db': '127.77.19.136' });
+  await opened.network?.admit({ uid: 7 });
+  const { network } = await first.networks.open(ofContainer, {});
+  expect(network?.hosts).toEqual({ 'order-db': '198.18.19.137' });
+  await network?.admit({ address: '172.17.0.2' });
+
+  const second = await startNode(machine);
+  expect(second.listening).toEqual(['127.77.19.136:5000', `${GATEWAY}:5001`]);
+  expect(second.rules()).toEqual(first.rules());
+  expect(second.rules()).toMatchObject([
+    { client: { uid: 7 }, closed: [{ port: 80, reach: 'services' }] },
+    { client: { address: '172.17.0.2' }, services: [{ listener: { host: GATEWAY } }] },
+  ]);
+  expect(second.networks.variablesOf('p-1')).toEqual({
+    ORDER_DB_HOST: '127.77.19.136',
+    ORDER_DB_PORT: '5000',
+    ORDER_DB_ADDRESS: '127.77.19.136:5000',
+  });
+  for (const id of ['p-1', 'c-1']) await second.networks.remove(id);
+  expect(second.rules()).toEqual([]);
+});
+
+it('opens a port that was taken during a restart as soon as it is free', async () => {
+  const machine = disk();
+  const first = await startNode(machine);
+  await (await first.networks.open(ofProcess, { http: 80 })).network?.admit({ uid: 7 });
+  await first.networks.open(ofContainer, {});
+  const taken = new Set([5000, 5001]);
+  // The removal of another instance saves all places, also the taken ones.
+  const second = await startNode(machine, null, taken);
+  await second.networks.remove('c-1');
+  second.clock.advance(5_000);
+
+  const { clock, listening, rules } = await startNode(machine, null, taken);
+  clock.advance(5_000);
+  expect(rules()).toMatchObject([{ services: [] }]);
+  taken.clear();
+  await vi.waitUntil(() => {
+    clock.advance(5_000);
+    return rules()[0]?.services.length === 1;
+  });
+  expect(listening).toEqual(['127.77.19.136:5000']);
+  expect(rules()).toEqual(first.rules());
+});
+
+it('forgets an instance at the next attempt if the disk is full', async () => {
+  const machine = disk();
+  const { networks, rules } = await startNode(machine);
+  const { network } = await networks.open(ofProcess, { http: 80 });
+  await network?.admit({ uid: 7 });
+  await networks.open(ofContainer, {}); // it has no rules yet
+  for (const id of ['p-1', 'c-1']) {
+    machine.failure = new CodedError('disk_full');
+    await expect(networks.remove(id)).rejects.toBe(machine.failure);
+    machine.failure = null;
+    await networks.remove(id);
+  }
+  expect(rules()).toEqual([]);
+  expect(await startNode(machine)).toMatchObject({ listening: [] });
+});
+
+it('says which ports stay open on a machine without rules', async () => {
+  const { networks } = await startNode(disk(), 'nft is not installed');
+  expect(await networks.open(ofProcess, { http: 80 })).toEqual({
+    warning: 'this node cannot close port http: nft is not installed',
+  });
+  expect(await networks.open(ofContainer, {})).toEqual({ warning: undefined });
+  expect(networks.variablesOf('c-1').ORDER_DB_ADDRESS).toBe(`${GATEWAY}:5001`);
+});
+
+it('restores its rules after a change, polls without a watch, and is idle without rules', async () => {
+  const { clock, firewall, networks } = await startNode(disk());
+  const pass = async (seconds: number) => {
+    for (let second = 0; second < seconds; second++) {
+      clock.advance(1_000);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+  };
+  expect([clock.nextAtMs(), firewall.watch]).toEqual([null, null]);
+  await (await networks.open(ofProcess, { http: 80 })).network?.admit({ uid: 7 });
+  await pass(60);
+  expect(firewall).toMatchObject({ checks: 1, restored: 0 });
+
+  firewall.isIntact = false;
+  firewall.watch?.changed();
+  await pass(1);
+  expect(firewall).toMatchObject({ isIntact: true, restored: 1 });
+
+  firewall.watch?.ended();
+  firewall.watch = null;
+  firewall.isIntact = false;
+  await pass(5);
+  expect(firewall).toMatchObject({ isIntact: true, restored: 2, watch: expect.any(Object) });
+
+  await networks.remove('p-1');
+  expect([clock.nextAtMs(), firewall.watch]).toEqual([null, null]);
+});
+
+const ofDatabase = assignment('d-1', {
+  ...{ runtime: 'container', image: 'x' },
+  ports: [{ name: 'sql', containerPort: 5432, reach: 'services' }],
+});
+
+it('closes the address of a container that started just before a crash, until it exits', async () => {
+  const machine = disk();
+  const first = await startNode(machine);
+  await (await first.networks.open(ofDatabase, { sql: 80 })).network?.admit({ address: null });
+
+  const running = { address: '172.17.0.2', gateway: GATEWAY, pid: 9 };
+  const { firewall, networks, rules } = await startNode(machine, null, new Set(), running);
+  await vi.waitFor(() =>
+    expect(rules()).toMatchObject([{ client: running, closed: [{ containerPort: 5432 }] }]),
+  );
+  expect(firewall.closedInside).toEqual([9]);
+  networks.exited('d-1');
+  await vi.waitFor(() => expect(rules()[0]?.client).toEqual({ address: '172.17.0.2' }));
+});
+
+it('warns if the address of a container stays open', async () => {
+  const { networks } = await startNode(disk());
+  const { network } = await networks.open(ofDatabase, { sql: 80 });
+  expect(await network?.admit({ address: '172.17.0.2' })).toBe(
+    'other containers can reach port 5432 of this container: no process',
+  );
+});

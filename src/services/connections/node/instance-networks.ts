@@ -1,0 +1,289 @@
+/**
+ * Lets instances connect to the services that they use, and closes their ports for others (ADR
+ * 0031). For each used service an instance has an address, which `ServiceProxy` serves on one port.
+ * With rules of the firewall, each port of the address leads there, for this instance only, and the
+ * instance finds the address by the name of the service.
+ *
+ * The address contains the port, so it belongs to one instance on the machine.
+ */
+import * as z from 'zod/mini';
+import { SerialQueue } from '../../../async/serial-queue.ts';
+import { must } from '../../../core/base/assert.ts';
+import { namespaceOf, namespaceOfId, relativeName } from '../../../core/base/namespaces.ts';
+import { parseJson } from '../../../core/base/parse-json.ts';
+import type { Assignment } from '../../../core/model/messages/messages.ts';
+import { hasOwnNetwork } from '../../../core/model/spec/container.ts';
+import type { PlainSpec, RuntimeName } from '../../../core/model/spec/service.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { HostPorts } from '../../../ports/host-ports.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import type {
+  Client,
+  ClosedPort,
+  ContainerClient,
+  InstanceRules,
+  NetworkRules,
+} from '../../../ports/network-rules.ts';
+import type { InstanceNetwork } from '../../../ports/runtime.ts';
+import type { Store } from '../../../ports/store.ts';
+import { FirewallGuard } from './firewall-guard.ts';
+import { type ServicePlace, ServiceProxy, type ServiceProxySupport } from './service-proxy.ts';
+
+const DOCUMENT = 'network-rules.json';
+const rulesSchema = z.object({
+  client: z.union([
+    z.object({ uid: z.nullable(z.int()) }),
+    z.object({ address: z.nullable(z.string()), gateway: z.optional(z.string()) }),
+  ]),
+  closed: z.array(
+    z.object({
+      port: z.int(),
+      containerPort: z.optional(z.int()),
+      protocol: z.enum(['tcp', 'udp']),
+      reach: z.enum(['node', 'services']),
+    }),
+  ),
+});
+/** By instance. */
+const storedSchema = z.record(z.string(), rulesSchema);
+
+export interface InstanceNetworksComponents extends ServiceProxySupport {
+  readonly clock: Clock;
+  readonly hostPorts: HostPorts;
+  readonly logger: Logger;
+  readonly rules: NetworkRules;
+  readonly store: Store;
+  /** See `Runtime`. Null: its instances have the network of this machine. */
+  readonly hostAddress: (runtime: RuntimeName) => Promise<string | null>;
+  /** See `Runtime`. */
+  readonly containerClient: (id: string) => Promise<ContainerClient | null>;
+  /** Another program had removed or changed the rules, and they are back. */
+  readonly onRestored: () => void;
+}
+
+export interface OpenedNetwork {
+  readonly network?: InstanceNetwork | undefined;
+  /** What this node cannot do for the instance. */
+  readonly warning?: string | undefined;
+}
+
+export class InstanceNetworks {
+  readonly #components: InstanceNetworksComponents;
+  readonly #services: ServiceProxy;
+  readonly #instances = new Map<string, Omit<InstanceRules, 'services'>>();
+  readonly #queue = new SerialQueue();
+  /** The next write of the rules, which has not begun yet. */
+  #next: Promise<void> | null = null;
+  readonly #guard: FirewallGuard;
+  #hasWarned = false;
+  #isClosed = false;
+
+  constructor(components: InstanceNetworksComponents) {
+    this.#components = components;
+    this.#services = new ServiceProxy({ ...components, onReopened: () => void this.#renewRules() });
+    this.#guard = new FirewallGuard({ ...components, repair: () => this.#repair() });
+  }
+
+  async restore(): Promise<void> {
+    const { store } = this.#components;
+    await this.#services.restore();
+    const content = await store.read(DOCUMENT);
+    const stored = storedSchema.safeParse(content && parseJson(new TextDecoder().decode(content)));
+    for (const [id, rules] of Object.entries(stored.data ?? {})) this.#instances.set(id, rules);
+    await this.#renewRules(); // after a reboot there are none
+    // The engine may be slow or missing, and the node does not wait for it.
+    for (const id of this.#instances.keys()) this.#findContainer(id).catch(() => undefined);
+  }
+
+  /** The container may have exited, or this program may have ended before it set the rules. */
+  async #findContainer(id: string): Promise<void> {
+    const rules = this.#instances.get(id);
+    if (!rules || 'uid' in rules.client) return;
+    const client = await this.#components.containerClient(id);
+    if (this.#isClosed || this.#instances.get(id) !== rules) return;
+    if (client === null) this.exited(id);
+    else await this.#admit(id, client, rules.closed);
+  }
+
+  /** The engine may give the address of the container to another one, whose ports are open. */
+  exited(id: string): void {
+    const rules = this.#instances.get(id);
+    if (!rules || 'uid' in rules.client || !rules.client.gateway) return;
+    this.#instances.set(id, { ...rules, client: { address: rules.client.address } });
+    if (rules.closed.length > 0) void this.#renewRules();
+  }
+
+  /** Returns a warning if the own address of a container stays open. */
+  async #admit(
+    id: string,
+    client: Client,
+    closed: readonly ClosedPort[],
+  ): Promise<string | undefined> {
+    this.#instances.set(id, { client, closed });
+    const inside = closed.flatMap(({ containerPort }) => containerPort ?? []);
+    const isRunningContainer = 'address' in client && client.address !== null;
+    // All at once, because the ports of a running container are open until then.
+    const [problem] = await Promise.all([
+      isRunningContainer && inside.length > 0
+        ? this.#components.rules.closeInside(client, closed)
+        : null,
+      this.#save(),
+      this.#writeRules(),
+    ]);
+    if (problem === null) return undefined;
+    return `other containers can reach port ${inside.join(', ')} of this container: ${problem}`;
+  }
+
+  async #repair(): Promise<boolean> {
+    const { logger, onRestored, rules } = this.#components;
+    try {
+      if ((await this.#queue.run(() => rules.isIntact())) || this.#isClosed) return true;
+      await this.#writeRules();
+    } catch (error) {
+      logger.warn({ problem: String(error) }, 'cannot check or restore the firewall rules');
+      return false;
+    }
+    logger.warn({}, 'the firewall rules were missing or changed, and have been restored');
+    onRestored();
+    return true;
+  }
+
+  async #renewRules(): Promise<void> {
+    const { logger } = this.#components;
+    if (this.#instances.size > 0)
+      await this.#writeRules().catch((error: unknown) =>
+        logger.warn({ problem: String(error) }, 'instances may not reach the services they use'),
+      );
+  }
+
+  /** For an instance that starts. */
+  async open(
+    assignment: Assignment,
+    hostPorts: Readonly<Record<string, number>>,
+  ): Promise<OpenedNetwork> {
+    const { id, spec } = assignment;
+    const closed = closedPortsOf(spec, hostPorts);
+    if (spec.uses.length === 0 && closed.length === 0) return {};
+    const problem = await this.#components.rules.findObstacle();
+    await this.#services.open(assignment, () => this.#choosePlace(spec, problem === null));
+    if (problem !== null) return { warning: this.#warn(problem, assignment) };
+    const places = this.#services.placesOf(id);
+    const hosts = spec.uses.flatMap(({ names, service }) =>
+      [...hostNamesOf(service, namespaceOfId(id)), ...names].map(
+        (name) => [name, places.get(service)?.address ?? ''] as const,
+      ),
+    );
+    const network: InstanceNetwork = {
+      hosts: Object.fromEntries(hosts),
+      admit: (client) => this.#admit(id, client, closed),
+    };
+    return { network };
+  }
+
+  /** `DB_HOST`, `DB_PORT` and `DB_ADDRESS` for the service `db`; `DB_SHOP_HOST` for `db.shop`. */
+  variablesOf(id: string): Readonly<Record<string, string>> {
+    const places = [...this.#services.placesOf(id)];
+    return Object.fromEntries(
+      places.flatMap(([service, { address, port }]) => {
+        const name = relativeName(service, namespaceOfId(id)).toUpperCase().replace(/[-.]/g, '_');
+        return [
+          [`${name}_HOST`, address],
+          [`${name}_PORT`, String(port)],
+          [`${name}_ADDRESS`, `${address}:${port}`],
+        ];
+      }),
+    );
+  }
+
+  /** If it fails, it has to be repeated. */
+  async remove(id: string): Promise<void> {
+    const rules = this.#instances.get(id);
+    if (rules) {
+      this.#instances.delete(id);
+      try {
+        await this.#save();
+        await this.#writeRules();
+      } catch (error) {
+        this.#instances.set(id, rules);
+        throw error;
+      }
+    }
+    await this.#services.forget(id);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#guard.setNeeded(false);
+    this.#services.close();
+  }
+
+  /** Returns what its users have to know: that its ports are not closed. */
+  #warn(problem: string, { spec }: Assignment): string | undefined {
+    if (spec.uses.length > 0 && !this.#hasWarned) {
+      this.#hasWarned = true;
+      const message = 'instances find the services that they use in their environment, not by name';
+      this.#components.logger.warn({ problem }, message);
+    }
+    const open = spec.ports.filter(({ reach }) => reach !== 'network');
+    if (open.length === 0) return undefined;
+    return `this node cannot close port ${open.map(({ name }) => name).join(', ')}: ${problem}`;
+  }
+
+  async #choosePlace(spec: PlainSpec, hasRules: boolean): Promise<ServicePlace> {
+    const { hostAddress, hostPorts } = this.#components;
+    const port = await hostPorts.pick('tcp');
+    const end = `${port >> 8}.${port & 255}`;
+    const host = hasOwnNetwork(spec) ? await hostAddress(spec.runtime) : null;
+    if (host !== null) return { address: hasRules ? `198.18.${end}` : host, host, port };
+    const address = `127.77.${end}`;
+    return { address, host: address, port };
+  }
+
+  /** Writes the rules of all instances, together for requests that come meanwhile. */
+  #writeRules(): Promise<void> {
+    this.#next ??= this.#queue.run(() => {
+      this.#next = null;
+      this.#guard.setNeeded(this.#instances.size > 0 && !this.#isClosed);
+      return this.#components.rules.replace(
+        [...this.#instances].map(([id, rules]) => this.#withServices(id, rules)),
+      );
+    });
+    return this.#next;
+  }
+
+  #withServices(id: string, rules: Omit<InstanceRules, 'services'>): InstanceRules {
+    const places = [...this.#services.placesOf(id).values()];
+    const services = places.map(({ address, host, port }) => ({
+      address,
+      listener: { host, port },
+    }));
+    return { ...rules, services };
+  }
+
+  async #save(): Promise<void> {
+    const text = JSON.stringify(Object.fromEntries(this.#instances));
+    await this.#components.store.write(DOCUMENT, new TextEncoder().encode(text));
+  }
+}
+
+function closedPortsOf(spec: PlainSpec, hostPorts: Readonly<Record<string, number>>): ClosedPort[] {
+  const ports = spec.ports.map(({ containerPort, name, protocol, reach }) => {
+    const port = must(hostPorts[name], `a port for ${name}`);
+    return { port, protocol, reach, inside: containerPort ?? port };
+  });
+  return ports.flatMap(({ inside, port, protocol, reach }) => {
+    if (reach === 'network') return [];
+    const isOpened = ports.some(
+      (other) =>
+        other.reach === 'network' && other.inside === inside && other.protocol === protocol,
+    );
+    const containerPort = hasOwnNetwork(spec) && !isOpened ? inside : undefined;
+    return { port, containerPort, protocol, reach };
+  });
+}
+
+/** Within `shop`, the service `db.shop` is also `db`. */
+function hostNamesOf(service: string, namespace: string): string[] {
+  const relative = relativeName(service, namespace);
+  return namespaceOf(service) === namespace ? [...new Set([relative, service])] : [relative];
+}

@@ -1,0 +1,21 @@
+/** Limits the tunnels that each child and each replica has open to this orchestrator. */
+import type { Duplex } from 'node:stream';
+import { limits } from '../../../core/base/limits/limits.ts';
+
+export class MemberTunnels {
+  /** By member, the oldest first. */
+  readonly #open = new Map<string, Set<Duplex>>();
+
+  /** The newest tunnel stays: after a broken link, the older ones may be dead without a sign. */
+  add(member: string, connection: Duplex): void {
+    const open = this.#open.get(member) ?? new Set<Duplex>();
+    this.#open.set(member, open.add(connection));
+    connection.once('close', () => {
+      if (open.delete(connection) && open.size === 0) this.#open.delete(member);
+    });
+    const [oldest] = open;
+    if (!oldest || open.size <= limits.memberTunnels) return;
+    open.delete(oldest);
+    oldest.destroy();
+  }
+}

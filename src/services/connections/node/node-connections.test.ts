@@ -1,0 +1,109 @@
+/** Two nodes with real keys, and between them an orchestrator that passes on their streams. */
+import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
+import { type AddressInfo, createServer } from 'node:net';
+import { duplexPair } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { Certificates } from '../../../../test/rig/certificates.ts';
+import { join } from '../../../adapters/streams/join.ts';
+import { listenToPeers } from '../../../adapters/streams/listeners.ts';
+import { type StreamRequest, serveTunnel, Tunnel } from '../../../adapters/streams/tunnel.ts';
+import { systemClock as clock } from '../../../adapters/system-clock/clock.ts';
+import type { ChildIdentity } from '../../../adapters/tls/dial.ts';
+import { keyFingerprint } from '../../../adapters/tls/fingerprint.ts';
+import { INSTANCE, KEY, TARGET } from '../../../core/model/messages/connections.ts';
+import { NodeConnections } from './node-connections.ts';
+
+const makeNode = async (name: string) => (await Certificates.make()).childIdentity(name);
+const fingerprint = ({ keyPem }: ChildIdentity) => keyFingerprint(keyPem);
+
+/** The instance that the orchestrator knows as `db-1`, and its node has under this id. */
+let copy: string;
+let shops: NodeConnections;
+let dbs: NodeConnections;
+let cutOrchestrator: () => void;
+let close: () => void;
+
+beforeEach(async () => {
+  copy = 'copy-1';
+  const [shopNode, dbNode] = await Promise.all([makeNode('n1'), makeNode('n2')]);
+  const program = createServer((socket) => socket.end('hello')).listen(0, '127.0.0.1');
+  await once(program, 'listening');
+  const { address, port } = program.address() as AddressInfo;
+  const none = {
+    certificateFor: () => null,
+    useOf: () => undefined,
+    isMeasured: () => true,
+    instancesHere: () => [],
+  };
+  const peers = await listenToPeers(0, (socket) => dbs.servePeer(socket));
+  const endpoint = { name: 'sql', address, port };
+  dbs = new NodeConnections({
+    address: () => '10.0.2.1',
+    clock,
+    identity: () => dbNode,
+    instances: { ...none, endpointOf: (id) => (id === copy ? endpoint : undefined) },
+    openTunnel: () => Promise.reject(new Error('it uses no service')),
+    peerUrl: () => `https://127.0.0.1:${peers.port}`,
+  });
+
+  const http = createHttpServer();
+  http.on('upgrade', (_request, socket, head) => dbs.serveOrchestrator(socket, head));
+  const [toDbs, ofDbs] = duplexPair();
+  http.emit('connection', ofDbs);
+  const tunnelToDbs = await Tunnel.request(toDbs, 'n2');
+  const [toOrchestrator, ofShops] = duplexPair();
+  const passOn = async (request: StreamRequest) => {
+    const relayed = { [INSTANCE]: copy, [KEY]: fingerprint(shopNode) };
+    const { stream } = await tunnelToDbs.open(relayed);
+    join(request.accept({ [KEY]: fingerprint(dbNode) }), stream);
+  };
+  serveTunnel(ofShops, (request) => {
+    if (request.headers[TARGET] !== undefined) void passOn(request);
+    else request.accept().end(JSON.stringify([{ id: 'db-1', isHere: false }]));
+  });
+  shops = new NodeConnections({
+    address: () => '10.0.1.1',
+    clock,
+    identity: () => shopNode,
+    instances: { ...none, endpointOf: () => undefined },
+    openTunnel: async () => new Tunnel(toOrchestrator),
+    peerUrl: () => null,
+  });
+  cutOrchestrator = () => {
+    for (const connection of [toDbs, toOrchestrator]) connection.destroy();
+  };
+  close = () => {
+    for (const one of [shops, peers, program]) one.close();
+  };
+});
+afterEach(() => close());
+
+const answer = async () => text(await shops.connect('shop-2', 'db', 'tcp'));
+
+test('nodes connect directly after the first connection, also without the orchestrator', async () => {
+  expect(await answer()).toBe('hello');
+  await vi.waitUntil(() => shops.views()[0]?.way === 'direct');
+  cutOrchestrator();
+  expect(await answer()).toBe('hello');
+  expect(await answer()).toBe('hello');
+  expect(shops.views()).toMatchObject([{ target: 'db-1', way: 'direct' }]);
+});
+
+test('a connection finds the copy that has replaced the one of the session', async () => {
+  expect(await answer()).toBe('hello');
+  copy = 'copy-2';
+  expect(await answer()).toBe('hello');
+});
+
+test('the node of an instance counts users at their origin, with the whole way', async () => {
+  await answer();
+  const origin = { address: '203.0.113.7', roundTripMs: 80 };
+  await text(await shops.connectUser('db', undefined, origin));
+  await text(await shops.connectUser('db', undefined, { ...origin, address: 'nonsense' }));
+  const [node, user, ...others] = dbs.remoteUsers.read().get(copy)?.roundTrips ?? [];
+  expect([node?.address, user?.address, others]).toEqual(['10.0.1.1', '203.0.113.7', []]);
+  expect(node?.latencyMs).toBeGreaterThan(0);
+  expect(user?.latencyMs).toBeGreaterThan(80);
+});

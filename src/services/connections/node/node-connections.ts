@@ -1,0 +1,258 @@
+/** The connections of a node's instances with services, and of others with its instances. */
+
+import { randomBytes } from 'node:crypto';
+import type { Duplex } from 'node:stream';
+import { dialUdp } from '../../../adapters/streams/datagrams.ts';
+import { dialTcp } from '../../../adapters/streams/dial-tcp.ts';
+import { join } from '../../../adapters/streams/join.ts';
+import { KeptTunnel } from '../../../adapters/streams/kept-tunnel.ts';
+import {
+  acceptTunnel,
+  type OpenedStream,
+  type StreamRequest,
+  serveTunnel,
+  type Tunnel,
+} from '../../../adapters/streams/tunnel.ts';
+import type { ChildIdentity } from '../../../adapters/tls/dial.ts';
+import { secureAsServer } from '../../../adapters/tls/peer-tls.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { addressBytes } from '../../../core/base/networks.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import {
+  type ConnectionView,
+  HOST,
+  INSTANCE,
+  KEY,
+  ORIGIN,
+  ORIGIN_MS,
+  type Origin,
+  PEER,
+  PORT,
+  PROTOCOL,
+  type TargetPort,
+  TICKET,
+} from '../../../core/model/messages/connections.ts';
+import { MIGRATION } from '../../../core/model/messages/live-migration.ts';
+import type { Endpoint } from '../../../core/model/messages/messages.ts';
+import type { HostCertificate } from '../../../core/model/spec/secrets.ts';
+import type { PortProtocol, ServiceSpec } from '../../../core/model/spec/service.ts';
+import { DEBUG_HEADER } from '../../../features/debug/core/schema.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { RemoteUsers } from '../core/remote-users.ts';
+import { ServiceConnections } from './service-connections.ts';
+
+/** What the agent knows of its instances. */
+export interface ConnectedInstances {
+  /**
+   * Where this instance of the node listens. Undefined: it is not ready, or has no such port.
+   * Throws `unavailable` while it switches over to another node, so that the client tries again.
+   */
+  endpointOf(instance: string, port: TargetPort): Endpoint | undefined;
+  /** Those of the service on this node, if the same orchestrator has declared both services. */
+  instancesHere(instance: string, service: string): readonly string[];
+  /** Whether its users are measured, because its service organises itself. */
+  isMeasured(instance: string): boolean;
+  /** How it uses the service. */
+  useOf(instance: string, service: string): ServiceSpec['uses'][number] | undefined;
+  /** With which this node ends TLS for users of the host. Null: the program does. */
+  certificateFor(instance: string, host: string): HostCertificate | null;
+}
+
+/** Serve the streams from the orchestrator that are no connections of services. */
+export interface OtherStreams {
+  readonly serveDebug: (request: StreamRequest) => void;
+  readonly serveMigration: (request: StreamRequest) => void;
+}
+
+export interface NodeConnectionsComponents {
+  readonly clock: Clock;
+  /** To the orchestrator. */
+  readonly openTunnel: () => Promise<Tunnel>;
+  readonly identity: () => ChildIdentity;
+  readonly instances: ConnectedInstances;
+  /** Of this machine. */
+  readonly address: () => string;
+  /** Where other nodes can dial this one, as a URL. Null: nowhere. */
+  readonly peerUrl: () => string | null;
+}
+
+export class NodeConnections {
+  readonly remoteUsers = new RemoteUsers();
+  readonly #components: NodeConnectionsComponents;
+  readonly #tunnel: KeptTunnel;
+  readonly #used = new Map<string, Map<string, ServiceConnections>>();
+  /** The instance that another node may reach directly with a ticket. */
+  readonly #tickets = new Map<string, string>();
+  /** Connections that other nodes have dialled. */
+  readonly #peers = new Set<Duplex>();
+
+  constructor(components: NodeConnectionsComponents) {
+    this.#components = components;
+    this.#tunnel = new KeptTunnel(components.openTunnel);
+  }
+
+  /** For an instance that uses the service. Rejects with a `CodedError`. */
+  connect(instance: string, service: string, protocol: PortProtocol): Promise<Duplex> {
+    const { choose = 'any', port: name } =
+      this.#components.instances.useOf(instance, service) ?? {};
+    const origin = { address: this.#components.address(), roundTripMs: 0 };
+    return this.#connectionsOf(instance, service).connect(choose, { protocol, name, origin });
+  }
+
+  /** For a user of a published port. `host`: the user speaks TLS with it. */
+  connectUser(service: string, host: string | undefined, origin: Origin): Promise<Duplex> {
+    const port = { protocol: 'tcp', host, origin } as const;
+    // No instance connects here, so the name of the service takes the place of its id.
+    return this.#connectionsOf(service, service).connect('nearest', port);
+  }
+
+  /** To the orchestrator, for a live migration. Rejects with a `CodedError`. */
+  async openStream(headers: Record<string, string>): Promise<OpenedStream> {
+    return (await this.#tunnel.get()).open(headers);
+  }
+
+  get identity(): ChildIdentity {
+    return this.#components.identity();
+  }
+
+  #connectionsOf(instance: string, service: string): ServiceConnections {
+    const ofInstance = this.#used.get(instance) ?? new Map<string, ServiceConnections>();
+    this.#used.set(instance, ofInstance);
+    const present = ofInstance.get(service);
+    if (present) return present;
+    const connectLocally = this.#connectLocally.bind(this);
+    const { instancesHere } = this.#components.instances;
+    const components = { ...this.#components, tunnel: this.#tunnel, connectLocally, instancesHere };
+    const created = new ServiceConnections(components, instance, service);
+    ofInstance.set(service, created);
+    return created;
+  }
+
+  views(): readonly ConnectionView[] {
+    const used = [...this.#used.values()].flatMap((ofInstance) => [...ofInstance.values()]);
+    return used.flatMap((service) => service.views());
+  }
+
+  /** The instance has ended. */
+  forget(instance: string): void {
+    for (const used of this.#used.get(instance)?.values() ?? []) used.end();
+    this.#used.delete(instance);
+  }
+
+  /** Serves the orchestrator, over a connection that this node has dialled. */
+  serveOrchestrator(socket: Duplex, head: Buffer, others?: OtherStreams): void {
+    acceptTunnel(socket, head, (request) => {
+      if (others && DEBUG_HEADER in request.headers) others.serveDebug(request);
+      else if (others && MIGRATION in request.headers) others.serveMigration(request);
+      else this.#acceptSession(request);
+    });
+  }
+
+  /** Serves another node, at the peer port. */
+  async servePeer(socket: Duplex): Promise<void> {
+    const { clock, identity } = this.#components;
+    const secure = await secureAsServer(socket, identity(), null);
+    // A stranger without a ticket would take the place of a node.
+    const cancelTimer = clock.startTimer(limits.handshakeTimeoutMs, () => secure.destroy());
+    secure.once('close', cancelTimer);
+    this.#peers.add(secure);
+    secure.once('close', () => this.#peers.delete(secure));
+    let instance: string | undefined;
+    serveTunnel(secure, (request) => {
+      cancelTimer();
+      // Only the first stream needs the ticket, which may become invalid before this session ends.
+      instance ??= this.#tickets.get(String(request.headers[TICKET]));
+      if (instance === undefined) secure.destroy();
+      else if (request.headers[PEER] !== undefined) request.accept().end();
+      else this.#join(instance, request);
+    });
+  }
+
+  /** Open connections would keep this program running. */
+  close(): void {
+    for (const used of this.#used.values()) for (const service of used.values()) service.close();
+    for (const peer of this.#peers) peer.destroy();
+    this.#tunnel.close();
+  }
+
+  /** A session with one instance, for many connections. */
+  #acceptSession(request: StreamRequest): void {
+    const { identity } = this.#components;
+    const instance = String(request.headers[INSTANCE]);
+    secureAsServer(request.accept(), identity(), String(request.headers[KEY])).then(
+      (secure) => {
+        const ticket = randomBytes(16).toString('base64url');
+        secure.once('close', () => this.#tickets.delete(ticket));
+        serveTunnel(secure, (one) => {
+          if (one.headers[PEER] === undefined) this.#join(instance, one);
+          else this.#offerDirectWay(instance, ticket, one);
+        });
+      },
+      () => undefined, // it has closed the stream
+    );
+  }
+
+  #offerDirectWay(instance: string, ticket: string, request: StreamRequest): void {
+    const url = this.#components.peerUrl();
+    if (url === null) {
+      request.refuse(new CodedError('not_found', 'a port for other nodes'));
+      return;
+    }
+    this.#tickets.set(ticket, instance);
+    request.accept({ [PEER]: url, [TICKET]: ticket }).end();
+  }
+
+  #join(instance: string, request: StreamRequest): void {
+    const { [PROTOCOL]: protocol, [PORT]: name } = request.headers;
+    const port = { protocol, name } as TargetPort; // others than these find no endpoint
+    this.#connectLocally(instance, port)
+      .then((program) => this.#joinProgram(instance, request, program))
+      .catch((error: unknown) =>
+        request.refuse(error instanceof CodedError ? error : new CodedError('internal')),
+      );
+  }
+
+  async #joinProgram(instance: string, request: StreamRequest, program: Duplex): Promise<void> {
+    this.#countUser(instance, request, program);
+    const host = request.headers[HOST];
+    const { instances } = this.#components;
+    const certificate = host === undefined ? null : instances.certificateFor(instance, `${host}`);
+    if (certificate === null) {
+      join(request.accept(), program);
+      return;
+    }
+    try {
+      const { acceptUser } = await import('../../../adapters/tls/user-tls.ts');
+      const { header, user } = await acceptUser(request.accept(), certificate);
+      if (header.length > 0) program.write(header);
+      join(user, program);
+    } catch (error) {
+      program.destroy();
+      throw error;
+    }
+  }
+
+  #countUser(instance: string, request: StreamRequest, program: Duplex): void {
+    if (!this.#components.instances.isMeasured(instance)) return;
+    const address = String(request.headers[ORIGIN]);
+    const originMs = Number(request.headers[ORIGIN_MS]);
+    if (addressBytes(address) === null || !(originMs >= 0 && originMs < limits.connectMs)) return;
+    const roundTripMs = () => {
+      const sessionMs = request.roundTripMs();
+      return sessionMs === null ? null : originMs + sessionMs;
+    };
+    const connection = { address, roundTripMs };
+    this.remoteUsers.opened(instance, connection);
+    program.once('close', () => this.remoteUsers.closed(instance, connection));
+  }
+
+  /** With an instance of this node. */
+  async #connectLocally(instance: string, port: TargetPort): Promise<Duplex> {
+    const endpoint = this.#components.instances.endpointOf(instance, port);
+    if (!endpoint) {
+      const name = port.name === undefined ? '' : ` ${port.name}`;
+      throw new CodedError('not_found', `a ready ${port.protocol} port${name} of ${instance}`);
+    }
+    return port.protocol === 'udp' ? dialUdp(endpoint.port) : dialTcp('127.0.0.1', endpoint.port);
+  }
+}

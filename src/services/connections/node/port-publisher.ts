@@ -1,0 +1,226 @@
+/** Opens the published ports of services, and connects their users (ADR 0031). */
+import type { Duplex } from 'node:stream';
+import { shareConnections } from '../../../async/share-connections.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { PortFailure, PublishedPort } from '../../../core/model/spec/publish.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import { readClientHello } from '../core/client-hello.ts';
+import { proxyHeader } from '../core/proxy-header.ts';
+import { sharePort } from '../core/share-port.ts';
+
+/** The pause before a port that could not be opened is tried again. */
+const RETRY_MS = 5_000;
+
+/** The alert `unrecognized_name` (RFC 8446, section 6), so that the user's program can say why. */
+const UNKNOWN_NAME = Uint8Array.of(21, 3, 3, 0, 2, 2, 112);
+
+/** The connection of a user. */
+export interface UserConnection extends Duplex {
+  readonly remoteAddress?: string | undefined;
+  readonly remotePort?: number | undefined;
+  readonly localAddress?: string | undefined;
+}
+
+export interface PortPublisherComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** To a ready instance. `host`: its node ends TLS for this name. */
+  readonly connect: (
+    service: string,
+    host: string | undefined,
+    user: UserConnection,
+  ) => Promise<Duplex>;
+  readonly listen: (
+    port: number,
+    accept: (user: UserConnection) => void,
+  ) => Promise<{ readonly close: () => void }>;
+  /** Passes data in both directions. */
+  readonly join: (one: Duplex, other: Duplex) => void;
+  /** Called after each change, with all ports that are not open. */
+  readonly onClosed: (ports: readonly PortFailure[]) => void;
+}
+
+/** How many connections of users a port has, and has refused since it was opened. */
+export interface PortUse {
+  readonly port: number;
+  readonly open: number;
+  readonly refused: number;
+}
+
+export class PortPublisher {
+  readonly #components: PortPublisherComponents;
+  readonly #ports = new Map<number, PortListener>();
+
+  constructor(components: PortPublisherComponents) {
+    this.#components = components;
+  }
+
+  /** Opens and closes ports until exactly these are open. */
+  publish(wanted: readonly PublishedPort[]): void {
+    const numbers = new Set(wanted.map(({ port }) => port));
+    for (const [number, listener] of this.#ports) {
+      if (numbers.has(number)) continue;
+      this.#ports.delete(number);
+      listener.close();
+    }
+    for (const number of numbers) {
+      const published = wanted.filter(({ port }) => port === number);
+      const listener = this.#ports.get(number);
+      if (listener) listener.published = published;
+      else
+        this.#ports.set(
+          number,
+          new PortListener(this.#components, published, () => this.#reportClosed()),
+        );
+    }
+    this.#reportClosed();
+  }
+
+  get uses(): readonly PortUse[] {
+    return [...this.#ports].map(([port, { open, refused }]) => ({ port, open, refused }));
+  }
+
+  close(): void {
+    for (const listener of this.#ports.values()) listener.close();
+  }
+
+  #reportClosed(): void {
+    this.#components.onClosed([...this.#ports.values()].flatMap(({ closed }) => closed));
+  }
+}
+
+class PortListener {
+  published: readonly PublishedPort[];
+  refused = 0;
+  readonly #components: PortPublisherComponents;
+  readonly #changed: () => void;
+  readonly #users = new Set<Duplex>();
+  readonly #admit = shareConnections(limits.publishedConnections);
+  /** Why it is not open. Empty: it is, or it is being opened. */
+  #problem = '';
+  #isClosed = false;
+  /** Closes the port, or cancels the next attempt to open it. */
+  #end = (): void => undefined;
+
+  /** `published`: the services at this port. */
+  constructor(
+    components: PortPublisherComponents,
+    published: readonly PublishedPort[],
+    changed: () => void,
+  ) {
+    this.#components = components;
+    this.#changed = changed;
+    this.published = published;
+    void this.#open();
+  }
+
+  get open(): number {
+    return this.#users.size;
+  }
+
+  get closed(): readonly PortFailure[] {
+    if (this.#problem === '') return sharePort(this.published).closed;
+    return this.published.map((port) => ({ ...port, reason: this.#problem }));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#end();
+    for (const user of this.#users) user.destroy();
+  }
+
+  async #open(): Promise<void> {
+    const { clock, listen } = this.#components;
+    const before = this.#problem;
+    try {
+      const listener = await listen(this.published[0]?.port ?? 0, (user) => this.#accept(user));
+      this.#problem = '';
+      this.#end = () => listener.close();
+    } catch (error) {
+      this.#problem = error instanceof Error ? error.message : String(error);
+      this.#end = clock.startTimer(RETRY_MS, () => void this.#open());
+    }
+    if (this.#isClosed) this.#end();
+    else if (this.#problem !== before) this.#changed();
+  }
+
+  #accept(user: UserConnection): void {
+    user.on('error', () => user.destroy());
+    if (!this.#admit(user)) {
+      this.refused += 1;
+      user.destroy();
+      return;
+    }
+    this.#users.add(user);
+    user.once('close', () => this.#users.delete(user));
+    this.#connect(user).catch((error: unknown) => {
+      this.refused += 1;
+      const [{ port } = {}] = this.published;
+      this.#components.logger.debug({ port, problem: String(error) }, 'no connection for a user');
+      user.destroy();
+    });
+  }
+
+  async #connect(user: UserConnection): Promise<void> {
+    const { connect, join } = this.#components;
+    const published = await this.#choose(user);
+    if (published === null) {
+      this.refused += 1;
+      user.end(UNKNOWN_NAME, () => user.destroy());
+      return;
+    }
+    const { host, port, proxyProtocol, service } = published;
+    const stream = await connect(service, host, user);
+    if (proxyProtocol) {
+      const { localAddress = '', remoteAddress = '', remotePort = 0 } = user;
+      const from = { address: remoteAddress, port: remotePort };
+      stream.write(proxyHeader(from, { address: localAddress, port }));
+    }
+    join(user, stream);
+  }
+
+  /** The service that the user wants. Null: there is none with this host. */
+  async #choose(user: Duplex): Promise<PublishedPort | null> {
+    const { open } = sharePort(this.published);
+    const [first] = open;
+    if (first && first.host === undefined) return first;
+    const name = await readServerName(this.#components.clock, user);
+    return open.find(({ host }) => host === name) ?? null;
+  }
+}
+
+/** Rejects if the user sends something else than TLS, or takes too long. */
+function readServerName(clock: Clock, user: Duplex): Promise<string | null> {
+  return new Promise((resolve, reject) => {
+    let received = Buffer.alloc(0);
+    let packets = 0;
+    const finish = (): void => {
+      cancel();
+      user.off('data', take);
+      user.off('close', ended);
+      user.pause();
+    };
+    const fail = (problem: string): void => {
+      finish();
+      reject(new CodedError('invalid_request', problem));
+    };
+    const ended = (): void => fail('the user has left');
+    const cancel = clock.startTimer(limits.clientHelloMs, () => fail('no TLS in time'));
+    const take = (bytes: Uint8Array): void => {
+      received = Buffer.concat([received, bytes]);
+      packets += 1;
+      const hello = readClientHello(received);
+      if (hello.kind === 'read') {
+        finish();
+        user.unshift(received);
+        resolve(hello.name);
+      } else if (hello.kind === 'invalid') fail('this is not TLS');
+      else if (received.length > limits.clientHelloBytes) fail('too many bytes before TLS begins');
+      else if (packets >= limits.clientHelloPackets) fail('too many packets before TLS begins');
+    };
+    user.on('data', take);
+    user.once('close', ended);
+  });
+}

@@ -1,0 +1,139 @@
+/**
+ * Opens the published ports of services at this replica (ADR 0031). It connects users as a node
+ * connects its instances, through the replica that knows the instances.
+ */
+import { join } from '../../../adapters/streams/join.ts';
+import type { PublishedPort } from '../../../core/model/spec/publish.ts';
+import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import type { ReplicaEvents } from '../../../server/orchestrator/replica-events.ts';
+import { knownLeader } from '../../../server/orchestrator/request-router.ts';
+import type { ReplicaIdentity } from '../../../server/replica/replica-identity.ts';
+import type { ReplicatedGroup } from '../../../server/replica/replicated-group.ts';
+import type { Subsystem } from '../../../server/subsystem.ts';
+import { isAnyAddress, parseListen } from '../../../server/up/listen.ts';
+import type { Profile } from '../../../server/up/profile.ts';
+import type { NodeConnections } from './node-connections.ts';
+import type { PortPublisher, PortUse } from './port-publisher.ts';
+
+export interface PublishedServicesComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly core: Orchestrator;
+  readonly driver: Pick<OrchestratorDriver, 'portsClosed'>;
+  readonly events: ReplicaEvents;
+  readonly group: ReplicatedGroup;
+  readonly identity: ReplicaIdentity;
+  /** The TLS port of this replica. */
+  readonly ownPort: () => number;
+}
+
+export class PublishedServices implements Subsystem {
+  readonly #components: PublishedServicesComponents;
+  readonly #host: string;
+  #isStopped = false;
+  #known: readonly PublishedPort[] = [];
+  /** Null as long as no port was published. */
+  #publisher: Promise<PortPublisher> | null = null;
+  #open: PortPublisher | null = null;
+  /** By the URL of the replica that knows the instances. */
+  readonly #connections = new Map<string, NodeConnections>();
+
+  constructor(components: PublishedServicesComponents, { listen }: Profile) {
+    this.#components = components;
+    this.#host = parseListen(listen).host;
+  }
+
+  /** For metrics. */
+  get uses(): readonly PortUse[] {
+    return this.#open?.uses ?? [];
+  }
+
+  start(): void {
+    this.#components.events.on('stateChanged', () => void this.#update());
+    void this.#update();
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    (await this.#publisher)?.close();
+    for (const connections of this.#connections.values()) connections.close();
+  }
+
+  /** Called after each entry of the log. */
+  async #update(): Promise<void> {
+    const { clock, core } = this.#components;
+    const { published } = core.viewContext(clock.nowMs());
+    if (this.#isStopped || published.here === this.#known) return;
+    this.#forgetAllBut(published.here);
+    this.#known = published.here;
+    if (this.#publisher === null && this.#known.length === 0) return;
+    this.#publisher ??= this.#createPublisher();
+    this.#open = await this.#publisher;
+    this.#open.publish(this.#known);
+  }
+
+  /** Ends the sessions with services that are no longer published. */
+  #forgetAllBut(published: readonly PublishedPort[]): void {
+    const kept = new Set(published.map(({ service }) => service));
+    for (const { service } of this.#known)
+      if (!kept.has(service))
+        for (const connections of this.#connections.values()) connections.forget(service);
+  }
+
+  async #createPublisher(): Promise<PortPublisher> {
+    const { PortPublisher } = await import('./port-publisher.ts');
+    const { listenForUsers } = await import('../../../adapters/streams/user-listener.ts');
+    // koffi does not exist for all machines. There, only the way from here to the instance counts.
+    const { readRoundTripMs } = await import('../../../adapters/ebpf/socket-round-trip.ts').catch(
+      () => ({
+        readRoundTripMs: () => null,
+      }),
+    );
+    return new PortPublisher({
+      ...this.#components,
+      join,
+      listen: (port, accept) => listenForUsers({ host: this.#host, port }, accept),
+      connect: async (service, host, user) => {
+        const origin = {
+          address: user.remoteAddress ?? '',
+          roundTripMs: readRoundTripMs(user) ?? 0,
+        };
+        return (await this.#connectionsOfLeader()).connectUser(service, host, origin);
+      },
+      onClosed: (ports) => this.#components.driver.portsClosed(ports),
+    });
+  }
+
+  async #connectionsOfLeader(): Promise<NodeConnections> {
+    const { clock, core, group, identity, ownPort } = this.#components;
+    const host = isAnyAddress(this.#host) ? '127.0.0.1' : this.#host;
+    const leader = core.leads ? null : knownLeader(core, group);
+    const url = leader?.url ?? `https://${host}:${ownPort()}`;
+    const known = this.#connections.get(url);
+    if (known) return known;
+    const { NodeConnections } = await import('./node-connections.ts');
+    const { dialTunnel } = await import('./dial-tunnel.ts');
+    // Another user may have come first. A second object would keep its tunnel after `stop`.
+    const meanwhile = this.#connections.get(url);
+    if (meanwhile) return meanwhile;
+    const connections = new NodeConnections({
+      openTunnel: () => dialTunnel(url, identity.replica),
+      identity: () => identity.replica,
+      address: () => host,
+      clock,
+      instances: {
+        isMeasured: () => false,
+        instancesHere: () => [],
+        endpointOf: () => undefined,
+        certificateFor: () => null,
+        useOf: () => undefined,
+      },
+      peerUrl: () => null,
+    });
+    this.#connections.set(url, connections);
+    return connections;
+  }
+}

@@ -1,0 +1,374 @@
+/**
+ * Passes the connections of services on between the children of this orchestrator, and to its
+ * parent (ADR 0031). The nodes at both ends encrypt them, so the relay cannot read them (U2).
+ */
+import type { OutgoingHttpHeaders } from 'node:http2';
+import type { Duplex } from 'node:stream';
+import { join } from '../../../adapters/streams/join.ts';
+import { KeptTunnel } from '../../../adapters/streams/kept-tunnel.ts';
+import {
+  acceptTunnel,
+  type OpenedStream,
+  type StreamRequest,
+  serveTunnel,
+  Tunnel,
+} from '../../../adapters/streams/tunnel.ts';
+import { Condition } from '../../../async/condition.ts';
+import { must } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import {
+  ABOVE,
+  INSTANCE,
+  KEY,
+  SCOPE,
+  SERVICE,
+  type ServiceTarget,
+  TARGET,
+} from '../../../core/model/messages/connections.ts';
+import { MIGRATION } from '../../../core/model/messages/live-migration.ts';
+import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import { DEBUG_HEADER } from '../../../features/debug/core/schema.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { type ChildDialer, dialChild } from '../../../server/orchestrator/dial-child.ts';
+import type { ParentConnection } from '../../../server/orchestrator/parent-connection.ts';
+import type { ReplicaEvents } from '../../../server/orchestrator/replica-events.ts';
+import type { Subsystem } from '../../../server/subsystem.ts';
+import { routeFromParent, routeFromSource } from '../../live-migration/core/migration-routes.ts';
+import {
+  checkLocalInstance,
+  findInstance,
+  findUsedService,
+  readyCopies,
+  readyForUsers,
+  runsOnDemand,
+  type ServiceUse,
+  standsFor,
+  targetsFor,
+  targetsOf,
+} from '../core/used-services.ts';
+import { headersOfUse, listTargets } from './list-targets.ts';
+import { MemberTunnels } from './member-tunnels.ts';
+import { ParentTargets } from './parent-targets.ts';
+
+export interface RelayComponents extends ChildDialer {
+  readonly clock: Clock;
+  readonly core: Pick<
+    Orchestrator,
+    'areChildrenKnown' | 'hasSession' | 'isServing' | 'state' | 'viaOf' | 'viewContext'
+  >;
+  readonly driver: Pick<OrchestratorDriver, 'watch'>;
+  readonly events: ReplicaEvents;
+  readonly parent: Pick<ParentConnection, 'openTunnel'>;
+  /** Starts the first instance of a service that runs only while it has users. */
+  readonly wakeService: (name: string) => Promise<void>;
+}
+
+/** For metrics. */
+export interface RelayCounters {
+  openStreams: number;
+  streams: number;
+  refusals: number;
+  bytes: number;
+}
+
+export class Relay implements Subsystem {
+  readonly counters: RelayCounters = { openStreams: 0, streams: 0, refusals: 0, bytes: 0 };
+  readonly #components: RelayComponents;
+  readonly #toChildren = new Map<string, KeptTunnel>();
+  readonly #toParent: KeptTunnel;
+  /** For each tunnel from a child or the parent, the function that ends it. */
+  readonly #endServed = new Map<Duplex, () => void>();
+  readonly #memberTunnels = new MemberTunnels();
+  readonly #parentTargets: ParentTargets;
+
+  constructor(components: RelayComponents) {
+    this.#components = components;
+    this.#toParent = new KeptTunnel(() => components.parent.openTunnel());
+    this.#parentTargets = new ParentTargets(components.clock, this.#toParent);
+  }
+
+  /**
+   * A replica that stops leading forgets which instances are ready. So children have to open new
+   * tunnels, to the leader.
+   */
+  start(): void {
+    this.#components.events.on('groupChanged', () => {
+      if (!this.#components.core.isServing) for (const end of this.#endServed.values()) end();
+    });
+  }
+
+  serveChild(child: string, connection: Duplex): void {
+    this.#memberTunnels.add(`child ${child}`, connection);
+    const end = serveTunnel(connection, (request) => {
+      const [instance, service = '', target] = [INSTANCE, SERVICE, TARGET].map((name) =>
+        textOf(request.headers[name]),
+      );
+      const scope = request.headers[SCOPE] === 'anywhere' ? 'anywhere' : undefined;
+      const use = { child, instance, service, scope } as const;
+      if (MIGRATION in request.headers) this.#answer(request, () => this.#migrate(child, request));
+      else if (service.startsWith(ABOVE))
+        this.#serveUser(request, { child, key: textOf(request.headers[KEY]) }, () =>
+          this.#context().published.findFor(child, service),
+        );
+      else if (target === undefined) this.#list(request, () => this.#targetsOf(use));
+      else this.#answer(request, () => this.#connect(use, target, request));
+    });
+    this.#noteServed(connection, end);
+  }
+
+  /** Serves a replica with this key, which connects the users of published ports. */
+  serveReplica(key: string, connection: Duplex): void {
+    this.#memberTunnels.add(`replica ${key}`, connection);
+    serveTunnel(connection, (request) =>
+      this.#serveUser(request, { child: null, key }, () =>
+        this.#context().published.findHere(textOf(request.headers[SERVICE]) ?? ''),
+      ),
+    );
+  }
+
+  /** For this replica itself, whose key has this fingerprint. */
+  async openInstance(id: string, key: string): Promise<OpenedStream> {
+    const instance = this.#components.core.state.instances.get(id);
+    if (!instance?.child) throw new CodedError('not_found', `instance ${id}`);
+    return this.#connectTo(instance, key);
+  }
+
+  /** For a debug session. Rejects with a `CodedError`. */
+  async openStream(child: string, headers: Record<string, string>): Promise<OpenedStream> {
+    return (await this.#tunnelTo(child).get()).open(headers);
+  }
+
+  serveParent(socket: Duplex, head: Buffer, serveDebug: (request: StreamRequest) => void): void {
+    const end = acceptTunnel(socket, head, (request) => {
+      if (DEBUG_HEADER in request.headers) serveDebug(request);
+      else this.#answer(request, () => this.#fromParent(request));
+    });
+    this.#noteServed(socket, end);
+  }
+
+  stop(): void {
+    this.#toParent.close();
+    for (const tunnel of this.#toChildren.values()) tunnel.close();
+  }
+
+  #noteServed(connection: Duplex, end: () => void): void {
+    this.#endServed.set(connection, end);
+    connection.once('close', () => this.#endServed.delete(connection));
+  }
+
+  #answer(request: StreamRequest, open: () => Promise<OpenedStream>): void {
+    open().then(
+      ({ headers, stream }) => this.#join(request.accept({ [KEY]: headers[KEY] }), stream),
+      (error: unknown) => {
+        this.counters.refusals += 1;
+        refuse(request, error);
+      },
+    );
+  }
+
+  #join(one: Duplex, other: Duplex): void {
+    const { counters } = this;
+    counters.openStreams += 1;
+    counters.streams += 1;
+    join(one, other, () => {
+      counters.openStreams -= 1;
+    });
+    const count = (chunk: Uint8Array): void => {
+      counters.bytes += chunk.length;
+    };
+    one.on('data', count);
+    other.on('data', count);
+  }
+
+  /**
+   * `child`: the cluster that opens the port, or null for a replica. `find`: the service, as in
+   * `PublishedPort`. It throws if the request is not allowed (U6).
+   */
+  #serveUser(
+    request: StreamRequest,
+    { child, key }: { readonly child: string | null; readonly key: string | undefined },
+    find: () => string,
+  ): void {
+    const target = textOf(request.headers[TARGET]);
+    if (target === undefined) this.#list(request, async () => this.#targetsForUsers(find(), child));
+    else this.#answer(request, async () => this.#connectUser(find(), child, target, key));
+  }
+
+  /** Those at or below this orchestrator, or else those that the parent lists. */
+  async #targetsForUsers(service: string, child: string | null): Promise<readonly ServiceTarget[]> {
+    const ready = () => readyForUsers(this.#context(), service, child);
+    if (ready().length === 0) await this.#wake(service, () => ready().length > 0);
+    if (ready().length > 0 || !this.#mayAskParent(service, child))
+      return ready().flatMap((instance) => targetsOf(this.#context(), instance, null));
+    const above = await listTargets(await this.#toParent.get(), undefined, service);
+    return above.map((one) => ({ ...one, id: ABOVE + one.id, isHere: false }));
+  }
+
+  #mayAskParent(service: string, child: string | null): boolean {
+    return service.startsWith(ABOVE) && !this.#context().published.staysInSite(service, child);
+  }
+
+  async #connectUser(
+    service: string,
+    child: string | null,
+    target: string,
+    key: string | undefined,
+  ): Promise<OpenedStream> {
+    if (target.startsWith(ABOVE) && this.#mayAskParent(service, child)) {
+      const choice = { [SERVICE]: service, [TARGET]: target.slice(ABOVE.length), [KEY]: key };
+      return (await this.#toParent.get()).open(choice);
+    }
+    const instance = readyForUsers(this.#context(), service, child).find(({ id }) =>
+      standsFor(id, target),
+    );
+    if (instance) return this.#connectTo(instance, key, target);
+    throw new CodedError('not_found', `${target} among the instances of ${service}`);
+  }
+
+  #list(request: StreamRequest, read: () => Promise<readonly ServiceTarget[]>): void {
+    read().then(
+      (targets) => request.accept().end(JSON.stringify(targets)),
+      (error: unknown) => refuse(request, error),
+    );
+  }
+
+  async #targetsOf(use: ServiceUse): Promise<readonly ServiceTarget[]> {
+    let found = findUsedService(this.#context(), use);
+    const isReady = () => findUsedService(this.#context(), use).instances?.length !== 0;
+    if (found.instances?.length === 0 && (await this.#wake(use.service, isReady)))
+      found = findUsedService(this.#context(), use);
+    const above = found.instances
+      ? []
+      : await this.#parentTargets.list(this.#components.core.state, use.service, found);
+    const targets = targetsFor(this.#context(), use, found, above);
+    if (targets.length > 0) return targets;
+    // After an empty list, a node would end its sessions with all instances.
+    if (!this.#components.core.areChildrenKnown)
+      throw new CodedError('unavailable', 'not all nodes have connected yet');
+    checkLocalInstance(this.#context(), use, found);
+    return targets;
+  }
+
+  /**
+   * Starts an instance of a service that has none without users, and waits until it is ready, or
+   * for too long. Resolves to false if the service always has instances.
+   */
+  async #wake(service: string, isReady: () => boolean): Promise<boolean> {
+    const { clock, core, driver, wakeService } = this.#components;
+    if (!runsOnDemand(core.state, service)) return false;
+    const changed = new Condition();
+    const stopWatching = driver.watch({
+      changed: () => changed.notifyAll(),
+      happened: () => undefined,
+    });
+    try {
+      await wakeService(service);
+      await changed.waitUntil(clock, limits.serviceStartMs, isReady);
+      return true;
+    } finally {
+      stopWatching();
+    }
+  }
+
+  async #connect(use: ServiceUse, target: string, request: StreamRequest): Promise<OpenedStream> {
+    const { state } = this.#components.core;
+    const key = this.#keyOf(use.child, request);
+    if (target.startsWith(ABOVE)) {
+      const { assignment, instances, scope } = findUsedService(this.#context(), use);
+      // The name means the service of this site, not one of the parent with the same name (U1).
+      if (instances !== null)
+        throw new CodedError('not_found', `${target} among the instances of ${use.service}`);
+      return (await this.#toParent.get()).open({
+        ...headersOfUse(assignment, use.service, scope),
+        ...{ [TARGET]: target.slice(ABOVE.length), [KEY]: key },
+      });
+    }
+    const targets = await this.#targetsOf(use);
+    const instance = targets.some(({ id }) => id === target) && findInstance(state, target);
+    if (!instance)
+      throw new CodedError('not_found', `${target} among the instances of ${use.service}`);
+    return this.#connectTo(instance, key, target);
+  }
+
+  /** From the source of a live migration, towards its target (ADR 0038). */
+  async #migrate(child: string, request: StreamRequest): Promise<OpenedStream> {
+    const source = textOf(request.headers[INSTANCE]) ?? '';
+    const next = routeFromSource(this.#components.core.state, child, source);
+    const key = this.#keyOf(child, request);
+    if (typeof next !== 'string') return this.#openAt(next, { [KEY]: key, [MIGRATION]: '1' });
+    return (await this.#toParent.get()).open({ [INSTANCE]: next, [KEY]: key, [MIGRATION]: '1' });
+  }
+
+  /** Of the node that has opened the stream. A cluster names it. */
+  #keyOf(child: string, { headers }: StreamRequest): string | undefined {
+    const { record } = must(this.#components.core.state.children.get(child), child);
+    return record.kind === 'node' ? record.publicKeyFingerprint : textOf(headers[KEY]);
+  }
+
+  /** With the chosen copy of the instance that the parent means, or else with any. */
+  async #fromParent({ headers }: StreamRequest): Promise<OpenedStream> {
+    const assignment = textOf(headers[INSTANCE]) ?? '';
+    if (MIGRATION in headers) {
+      const successor = routeFromParent(this.#components.core.state, assignment);
+      return this.#openAt(successor, { [KEY]: textOf(headers[KEY]), [MIGRATION]: '1' });
+    }
+    const target = textOf(headers[TARGET]) ?? assignment;
+    const copies = readyCopies(this.#context(), assignment).filter(
+      ({ id }) => standsFor(id, target) || standsFor(target, id),
+    );
+    let failure: unknown = new CodedError('unavailable', `${target} has no ready instance`);
+    for (const instance of copies)
+      try {
+        return await this.#connectTo(instance, textOf(headers[KEY]), target);
+      } catch (error) {
+        failure = error;
+      }
+    throw failure;
+  }
+
+  /** `target`: as in `standsFor`. */
+  #connectTo(instance: InstanceRecord, key: string | undefined, target = instance.id) {
+    return this.#openAt(instance, { [KEY]: key, [TARGET]: target });
+  }
+
+  async #openAt(
+    { child, id }: InstanceRecord,
+    headers: OutgoingHttpHeaders,
+  ): Promise<OpenedStream> {
+    const name = must(child, `the child of ${id}`);
+    const tunnel = await this.#tunnelTo(name).get();
+    const opened = await tunnel.open({ ...headers, [INSTANCE]: id });
+    const { record } = must(this.#components.core.state.children.get(name), name);
+    if (record.kind === 'cluster') return opened;
+    return { ...opened, headers: { [KEY]: record.publicKeyFingerprint } };
+  }
+
+  #tunnelTo(child: string): KeptTunnel {
+    const known = this.#toChildren.get(child);
+    if (known) return known;
+    const tunnel = new KeptTunnel(async () => {
+      // It would not get the request, and later connections would wait for the answer, too.
+      if (!this.#components.core.hasSession(child))
+        throw new CodedError('unavailable', `${child} is not connected`);
+      return Tunnel.request(await dialChild(this.#components, child), child);
+    });
+    this.#toChildren.set(child, tunnel);
+    return tunnel;
+  }
+
+  #context() {
+    const { clock, core } = this.#components;
+    return core.viewContext(clock.nowMs());
+  }
+}
+
+function textOf(header: string | string[] | undefined): string | undefined {
+  return typeof header === 'string' ? header : undefined;
+}
+
+function refuse(request: StreamRequest, error: unknown): void {
+  request.refuse(error instanceof CodedError ? error : new CodedError('internal'));
+}

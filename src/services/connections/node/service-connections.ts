@@ -1,0 +1,261 @@
+/** The connections of one instance of this node with one service that it uses (ADR 0031). */
+import type { Duplex } from 'node:stream';
+import { LimitedQueue } from '../../../async/limited-queue.ts';
+import { sleep } from '../../../async/sleep.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import {
+  ABOVE,
+  type ConnectionView,
+  type ServiceTarget,
+  type TargetChoice,
+  type TargetPort,
+} from '../../../core/model/messages/connections.ts';
+import { NEW_TARGET, orderTargets, type TargetRecord } from '../core/target-order.ts';
+import { isRefusal, listTargets } from './list-targets.ts';
+import { TargetSession, type TargetSessionComponents } from './target-session.ts';
+
+export interface ServiceConnectionsComponents extends TargetSessionComponents {
+  /** With an instance of this node. */
+  readonly connectLocally: (instance: string, port: TargetPort) => Promise<Duplex>;
+  /** See `ConnectedInstances`. */
+  readonly instancesHere: (instance: string, service: string) => readonly string[];
+}
+
+/** The list of instances is read again if it is older than this when it is used. */
+const LIST_AGE_MS = 1_000;
+/** An instance that has not answered is tried last for this time. */
+const AVOIDED_MS = 10_000;
+/** A connection with another namespace waits this long for a new list. Then the old one counts. */
+const SHARING_CHECK_MS = 500;
+/** The pause before all instances are tried again. */
+const RETRY_MS = 250;
+
+export class ServiceConnections {
+  readonly #components: ServiceConnectionsComponents;
+  readonly #instance: string;
+  readonly #service: string;
+  /** Whether the service is in another namespace than the instance. */
+  readonly #isShared: boolean;
+  readonly #sessions = new Map<string, TargetSession>();
+  readonly #records = new Map<string, TargetRecord>();
+  /** How many, by instance. */
+  readonly #openStreams = new Map<string, number>();
+  readonly #opening = new LimitedQueue(limits.openingConnections);
+  #targets: readonly ServiceTarget[];
+  #listedMs = Number.NEGATIVE_INFINITY;
+  #listing: Promise<void> | null = null;
+  #turn = 0;
+  #isEnded = false;
+  /** Why the last connection has failed. */
+  #problem: string | null = null;
+
+  constructor(components: ServiceConnectionsComponents, instance: string, service: string) {
+    // So a node that starts without its orchestrator connects its own instances.
+    this.#targets = components.instancesHere(instance, service).map((id) => ({ id, isHere: true }));
+    this.#components = components;
+    this.#instance = instance;
+    this.#service = service;
+    // For users of a published port, the name of the service takes the place of the instance.
+    this.#isShared = instance !== service && namespaceOfId(instance) !== namespaceOf(service);
+  }
+
+  /** Rejects with a `CodedError`. */
+  async connect(choose: TargetChoice, port: TargetPort): Promise<Duplex> {
+    try {
+      const stream = await this.#connectOrWait(choose, port);
+      this.#problem = null;
+      return stream;
+    } catch (error) {
+      this.#problem = error instanceof Error ? error.message : String(error);
+      throw error;
+    }
+  }
+
+  /**
+   * Waits while orchestrators or links fail, because another leader or way may follow. Rejects at
+   * once if the orchestrator says that there is no instance, or the node that there is no port.
+   */
+  async #connectOrWait(choose: TargetChoice, port: TargetPort): Promise<Duplex> {
+    const { clock } = this.#components;
+    const untilMs = clock.elapsedMs() + limits.connectRetryMs;
+    for (;;) {
+      try {
+        const stream = await this.#opening.run(() => this.#tryAll(choose, port));
+        if (stream) return stream;
+        break;
+      } catch (error) {
+        const isTransient = error instanceof CodedError && !isRefusal(error);
+        if (!isTransient || this.#isEnded || clock.elapsedMs() >= untilMs) throw error;
+        this.#problem = error.message;
+        await sleep(clock, RETRY_MS);
+      }
+    }
+    throw new CodedError('unavailable', `${this.#service} has no ready instance`);
+  }
+
+  /**
+   * Tries each instance once, or twice if there was a session with it: that may be broken, or lead
+   * to a copy that has ended. Null: there is no ready instance.
+   */
+  async #tryAll(choose: TargetChoice, port: TargetPort): Promise<Duplex | null> {
+    const { clock } = this.#components;
+    const turn = this.#turn++;
+    const tried = new Set<string>();
+    const withSession = new Set(this.#sessions.keys());
+    let failure: unknown = null;
+    let isListNew = false;
+    if (clock.elapsedMs() - this.#listedMs > LIST_AGE_MS) {
+      const listing = this.#list().catch(() => undefined);
+      // The owner may have ended the sharing since the last list (NS4).
+      if (this.#isShared) await Promise.race([listing, sleep(clock, SHARING_CHECK_MS)]);
+    }
+    for (;;) {
+      // Nothing would end a session that opens now.
+      if (this.#isEnded)
+        throw new CodedError('unavailable', `the use of ${this.#service} has ended`);
+      const untried = this.#targets.filter(({ id }) => !tried.has(id));
+      const [target] = orderTargets(untried, choose, (id) => this.#recordOf(id), {
+        nowMs: clock.elapsedMs(),
+        turn,
+      });
+      if (target) {
+        if (!withSession.delete(target.id)) tried.add(target.id);
+        try {
+          return await this.#open(target, port);
+        } catch (error) {
+          failure = error;
+        }
+      } else if (!isListNew) {
+        await this.#list();
+        isListNew = true;
+      } else if (this.#targets.length === 0) return null;
+      else throw failure;
+    }
+  }
+
+  /** Present connections go on. */
+  end(): void {
+    this.#isEnded = true;
+    for (const session of this.#sessions.values()) session.end();
+  }
+
+  /** Ends present connections, too. */
+  close(): void {
+    this.#isEnded = true;
+    for (const session of this.#sessions.values()) session.close();
+  }
+
+  /** Of the instances with which it has connected, and of the last failure. */
+  views(): readonly ConnectionView[] {
+    const use = { instance: this.#instance, service: this.#service };
+    const isHere = new Set(this.#targets.flatMap((target) => (target.isHere ? target.id : [])));
+    const reached = [...this.#records].filter(([, { avoidedUntilMs }]) => avoidedUntilMs === 0);
+    const views: ConnectionView[] = reached.map(([target, { delayMs }]) => ({
+      ...{ ...use, target },
+      way: isHere.has(target) ? 'node' : (this.#sessions.get(target)?.way ?? 'relayed'),
+      openedInMs: Math.round(delayMs * 10) / 10,
+      open: this.#openStreams.get(target) ?? 0,
+    }));
+    if (this.#problem === null) return views;
+    const failure = { target: '', way: 'relayed', openedInMs: 0, open: 0 } as const;
+    return [...views, { ...use, ...failure, problem: this.#problem }];
+  }
+
+  async #open({ id, isHere }: ServiceTarget, port: TargetPort): Promise<Duplex> {
+    const { clock, connectLocally } = this.#components;
+    const startedMs = clock.elapsedMs();
+    const session = isHere ? undefined : this.#sessionWith(id);
+    const opening = session ? session.open(port) : connectLocally(id, port);
+    // A timeout keeps the session: on a long way, it is open for the next attempt.
+    opening.catch(() => this.#endSession(id, session));
+    try {
+      const stream = await this.#inTime(opening);
+      this.#records.set(id, { ...NEW_TARGET, delayMs: clock.elapsedMs() - startedMs });
+      this.#count(id, 1);
+      stream.once('close', () => this.#count(id, -1));
+      return stream;
+    } catch (error) {
+      const avoidedUntilMs = clock.elapsedMs() + AVOIDED_MS;
+      this.#records.set(id, { ...NEW_TARGET, avoidedUntilMs });
+      throw error;
+    }
+  }
+
+  #count(target: string, change: number): void {
+    const count = (this.#openStreams.get(target) ?? 0) + change;
+    if (count === 0) this.#openStreams.delete(target);
+    else this.#openStreams.set(target, count);
+  }
+
+  #inTime(opening: Promise<Duplex>): Promise<Duplex> {
+    return new Promise((resolve, reject) => {
+      const cancelTimer = this.#components.clock.startTimer(limits.connectMs, () => {
+        reject(new CodedError('unreachable', `an instance of ${this.#service} (no answer)`));
+        opening.then(
+          (stream) => stream.destroy(),
+          () => undefined,
+        );
+      });
+      opening.then(resolve, reject).finally(cancelTimer);
+    });
+  }
+
+  #sessionWith(target: string): TargetSession {
+    const present = this.#sessions.get(target);
+    if (present) return present;
+    const use = { instance: this.#instance, service: this.#service, target };
+    const session = new TargetSession(this.#components, use);
+    this.#sessions.set(target, session);
+    return session;
+  }
+
+  #recordOf(id: string): TargetRecord {
+    return this.#records.get(id) ?? NEW_TARGET;
+  }
+
+  /** Perhaps only the session is broken. Another connection may have replaced it already. */
+  #endSession(target: string, session: TargetSession | undefined): void {
+    if (this.#sessions.get(target) === session) this.#sessions.delete(target);
+    session?.end();
+  }
+
+  /** Present connections with the target go on. */
+  #forget(target: string): void {
+    this.#sessions.get(target)?.end();
+    this.#sessions.delete(target);
+    this.#records.delete(target);
+  }
+
+  /** Several connections can wait for the same answer. */
+  #list(): Promise<void> {
+    this.#listing ??= this.#readList().finally(() => {
+      this.#listing = null;
+    });
+    return this.#listing;
+  }
+
+  async #readList(): Promise<void> {
+    const { clock, tunnel } = this.#components;
+    try {
+      this.#keep(await listTargets(await tunnel.get(), this.#instance, this.#service));
+    } catch (error) {
+      if (isRefusal(error)) {
+        // An owner above may have ended the sharing with sites (U8).
+        const isEnded = this.#isShared || error.code === 'no_local_instance';
+        this.#keep(isEnded ? [] : this.#targets.filter(({ id }) => !id.startsWith(ABOVE)));
+      }
+      throw error;
+    }
+    this.#listedMs = clock.elapsedMs();
+  }
+
+  #keep(targets: readonly ServiceTarget[]): void {
+    this.#targets = targets;
+    const listed = new Set(targets.map(({ id }) => id));
+    // A target on this node, or a target that has failed, has a record but no session.
+    for (const target of [...this.#sessions.keys(), ...this.#records.keys()])
+      if (!listed.has(target)) this.#forget(target);
+  }
+}

@@ -1,0 +1,190 @@
+/**
+ * Gives each instance a local address for each service that it uses (ADR 0031). The address stays
+ * the same while the instance runs, also across restarts of this program.
+ */
+import type { Duplex } from 'node:stream';
+import * as z from 'zod/mini';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { parseJson } from '../../../core/base/parse-json.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { Assignment } from '../../../core/model/messages/messages.ts';
+import type { UserConnections } from '../../../core/model/spec/self-organising.ts';
+import type { PortProtocol } from '../../../core/model/spec/service.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import type { Store } from '../../../ports/store.ts';
+
+const DOCUMENT = 'used-services.json';
+/** The pause before a port that another program has taken is tried again. */
+const RETRY_MS = 5_000;
+const placeSchema = z.object({
+  /** The instance connects to it. */
+  address: z.string(),
+  /** This program listens there. For a process, it is the same address. */
+  host: z.string(),
+  port: z.int(),
+});
+/** By instance and service. */
+const storedSchema = z.record(z.string(), z.record(z.string(), placeSchema));
+
+export type ServicePlace = z.output<typeof placeSchema>;
+
+export interface ServiceProxySupport {
+  /** A connection of the instance with the service. */
+  readonly connect: (instance: string, service: string, protocol: PortProtocol) => Promise<Duplex>;
+  /** The instance has ended. */
+  readonly forget: (instance: string) => void;
+  /** By instance: its users since the last call that have come through Tendril. */
+  readonly readRemoteUsers: () => Promise<ReadonlyMap<string, UserConnections>>;
+  readonly listen: (
+    place: Pick<ServicePlace, 'host' | 'port'>,
+    accept: (connection: Duplex, protocol: PortProtocol) => void,
+  ) => Promise<{ close(): void }>;
+  /** Passes data in both directions. */
+  readonly join: (one: Duplex, other: Duplex) => void;
+}
+
+export interface ServiceProxyComponents extends ServiceProxySupport {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly store: Store;
+  /** A port that was taken is open again, so `placesOf` has changed. */
+  readonly onReopened: () => void;
+}
+
+interface ServiceListener {
+  readonly place: ServicePlace;
+  /** False while another program has the port. */
+  readonly isOpen: boolean;
+  close(): void;
+}
+
+export class ServiceProxy {
+  readonly #components: ServiceProxyComponents;
+  /** By instance and service. */
+  readonly #listeners = new Map<string, Map<string, ServiceListener>>();
+  /** The connections of all instances. */
+  readonly #connections = new Set<Duplex>();
+
+  constructor(components: ServiceProxyComponents) {
+    this.#components = components;
+  }
+
+  async restore(): Promise<void> {
+    const content = await this.#components.store.read(DOCUMENT);
+    const stored = storedSchema.safeParse(content && parseJson(new TextDecoder().decode(content)));
+    for (const [instance, places] of Object.entries(stored.data ?? {}))
+      for (const [service, place] of Object.entries(places))
+        await this.#listen(instance, service, place).catch((error: unknown) => {
+          this.#components.logger.warn(
+            { instance, service, ...place, problem: String(error) },
+            'the instance cannot reach a service while another program has its port',
+          );
+          this.#listenLater(instance, service, place);
+        });
+  }
+
+  /** Listens for an instance that starts. */
+  async open(
+    { id, spec: { uses } }: Assignment,
+    choosePlace: () => Promise<ServicePlace>,
+  ): Promise<void> {
+    const missing = uses.filter(({ service }) => !this.#listeners.get(id)?.get(service)?.isOpen);
+    for (const { service } of missing) await this.#listen(id, service, await choosePlace());
+    if (missing.length > 0) await this.#save();
+  }
+
+  /** By service. Without taken ports, so that no rule leads the instance to another program. */
+  placesOf(instance: string): ReadonlyMap<string, ServicePlace> {
+    const open = [...(this.#listeners.get(instance) ?? [])].filter(([, { isOpen }]) => isOpen);
+    return new Map(open.map(([service, { place }]) => [service, place]));
+  }
+
+  /** If it fails, it has to be repeated. */
+  async forget(instance: string): Promise<void> {
+    const listeners = this.#listeners.get(instance);
+    if (!listeners) return;
+    for (const listener of listeners.values()) listener.close();
+    listeners.clear();
+    this.#components.forget(instance);
+    await this.#save();
+    this.#listeners.delete(instance);
+  }
+
+  /** Open connections would keep this program running. */
+  close(): void {
+    for (const listeners of this.#listeners.values())
+      for (const listener of listeners.values()) listener.close();
+    for (const connection of this.#connections) connection.destroy();
+  }
+
+  async #listen(instance: string, service: string, place: ServicePlace): Promise<void> {
+    this.#keep(instance, service, await this.#openPort(instance, service, place));
+  }
+
+  /** A running instance knows only this port, so it is tried until it is free. */
+  #listenLater(instance: string, service: string, place: ServicePlace): void {
+    let isWanted = true;
+    const retry = async () => {
+      const listener = await this.#openPort(instance, service, place).catch(() => null);
+      if (!isWanted) listener?.close();
+      else if (listener === null) this.#listenLater(instance, service, place);
+      else {
+        this.#keep(instance, service, listener);
+        this.#components.onReopened();
+      }
+    };
+    const cancel = this.#components.clock.startTimer(RETRY_MS, () => void retry());
+    const close = () => {
+      isWanted = false;
+      cancel();
+    };
+    this.#keep(instance, service, { place, isOpen: false, close });
+  }
+
+  #keep(instance: string, service: string, listener: ServiceListener): void {
+    const listeners = this.#listeners.get(instance) ?? new Map<string, ServiceListener>();
+    this.#listeners.set(instance, listeners);
+    listeners.get(service)?.close();
+    listeners.set(service, listener);
+  }
+
+  async #openPort(
+    instance: string,
+    service: string,
+    place: ServicePlace,
+  ): Promise<ServiceListener> {
+    const { join, listen, connect, logger } = this.#components;
+    let open = 0;
+    const listener = await listen(place, (connection, protocol) => {
+      connection.on('error', () => connection.destroy());
+      open += 1;
+      this.#connections.add(connection);
+      connection.once('close', () => {
+        open -= 1;
+        this.#connections.delete(connection);
+      });
+      const opening =
+        open > limits.serviceConnections
+          ? Promise.reject(new CodedError('limit_reached', `connections with ${service}`))
+          : connect(instance, service, protocol);
+      opening.then(
+        (stream) => join(connection, stream),
+        (error: unknown) => {
+          logger.warn({ instance, service, problem: String(error) }, 'no connection to a service');
+          connection.destroy();
+        },
+      );
+    });
+    return { place, isOpen: true, close: () => listener.close() };
+  }
+
+  async #save(): Promise<void> {
+    const stored = [...this.#listeners].flatMap(([instance, listeners]) => {
+      const places = [...listeners].map(([service, { place }]) => [service, place]);
+      return places.length === 0 ? [] : [[instance, Object.fromEntries(places)]];
+    });
+    const text = JSON.stringify(Object.fromEntries(stored));
+    await this.#components.store.write(DOCUMENT, new TextEncoder().encode(text));
+  }
+}

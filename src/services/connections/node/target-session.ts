@@ -1,0 +1,146 @@
+/**
+ * Connections of this node with one instance on another node (ADR 0031). They share a session,
+ * which goes over the orchestrators, and a second one that goes directly where that is possible.
+ */
+import type { Duplex } from 'node:stream';
+import { dialTcp } from '../../../adapters/streams/dial-tcp.ts';
+import { KeptTunnel } from '../../../adapters/streams/kept-tunnel.ts';
+import { Tunnel } from '../../../adapters/streams/tunnel.ts';
+import type { ChildIdentity } from '../../../adapters/tls/dial.ts';
+import { secureAsClient } from '../../../adapters/tls/peer-tls.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import {
+  HOST,
+  INSTANCE,
+  KEY,
+  ORIGIN,
+  ORIGIN_MS,
+  PEER,
+  PORT,
+  PROTOCOL,
+  SERVICE,
+  TARGET,
+  type TargetPort,
+  TICKET,
+} from '../../../core/model/messages/connections.ts';
+import type { Clock } from '../../../ports/clock.ts';
+
+export interface TargetSessionComponents {
+  readonly clock: Clock;
+  /** To the orchestrator of this node. */
+  readonly tunnel: KeptTunnel;
+  readonly identity: () => ChildIdentity;
+}
+
+/** The instance of this node, the service that it uses, and the chosen instance of that. */
+export interface TargetUse {
+  readonly instance: string;
+  readonly service: string;
+  readonly target: string;
+}
+
+/** The pause after an attempt to find a direct way. */
+const DIRECT_RETRY_MS = 10_000;
+
+export class TargetSession {
+  readonly #components: TargetSessionComponents;
+  readonly #relayed: KeptTunnel;
+  /** The key of the other node. */
+  #key = '';
+  #direct: Tunnel | null = null;
+  #directTriedMs = Number.NEGATIVE_INFINITY;
+  #isEnded = false;
+
+  constructor(components: TargetSessionComponents, use: TargetUse) {
+    this.#components = components;
+    this.#relayed = new KeptTunnel(() => this.#openRelayed(use));
+  }
+
+  get way(): 'direct' | 'relayed' {
+    return this.#direct && !this.#direct.isClosed ? 'direct' : 'relayed';
+  }
+
+  /** Rejects with a `CodedError`. */
+  async open(port: TargetPort): Promise<Duplex> {
+    const direct = await this.#openDirectly(port);
+    if (direct) return direct;
+    // `#relayed` would open a tunnel again, and nothing would end that.
+    if (this.#isEnded) throw new CodedError('unreachable', 'the session has ended');
+    const relayed = await this.#relayed.get();
+    const { stream } = await relayed.open(headersOf(port));
+    this.#findDirectWay(relayed).catch(() => undefined); // the present way works
+    return stream;
+  }
+
+  /** Present connections go on. */
+  end(): void {
+    this.#isEnded = true;
+    this.#relayed.end();
+    this.#direct?.end();
+  }
+
+  /** Ends present connections, too. */
+  close(): void {
+    this.#isEnded = true;
+    this.#relayed.close();
+    this.#direct?.close();
+  }
+
+  /** Null: there is no direct way at present. */
+  async #openDirectly(port: TargetPort): Promise<Duplex | null> {
+    if (!this.#direct || this.#direct.isClosed) return null;
+    try {
+      return (await this.#direct.open(headersOf(port))).stream;
+    } catch (error) {
+      if (!(error instanceof CodedError) || error.code !== 'unreachable') throw error;
+      this.#direct = null;
+      return null;
+    }
+  }
+
+  async #openRelayed({ instance, service, target }: TargetUse): Promise<Tunnel> {
+    const { tunnel } = this.#components;
+    const use = { [INSTANCE]: instance, [SERVICE]: service, [TARGET]: target };
+    const { headers, stream } = await (await tunnel.get()).open(use);
+    this.#key = String(headers[KEY]);
+    return this.#secure(stream);
+  }
+
+  /** The other end may never answer, for example another program at the address of the node. */
+  async #secure(connection: Duplex): Promise<Tunnel> {
+    const { clock, identity } = this.#components;
+    const cancelTimer = clock.startTimer(limits.handshakeTimeoutMs, () => connection.destroy());
+    return new Tunnel(await secureAsClient(connection, identity(), this.#key).finally(cancelTimer));
+  }
+
+  /** The other node says where it accepts this one. Rejects if it does not. */
+  async #findDirectWay(relayed: Tunnel): Promise<void> {
+    const nowMs = this.#components.clock.elapsedMs();
+    if (nowMs - this.#directTriedMs < DIRECT_RETRY_MS) return;
+    this.#directTriedMs = nowMs;
+    const { headers, stream } = await relayed.open({ [PEER]: 'wanted' });
+    stream.destroy();
+    const { hostname, port } = new URL(String(headers[PEER]));
+    const socket = await dialTcp(hostname.replace(/^\[|\]$/g, ''), Number(port));
+    const tunnel = await this.#secure(socket);
+    try {
+      // The ticket expires with the relayed session, so the direct session shows it at once.
+      (await tunnel.open({ [TICKET]: headers[TICKET], [PEER]: 'wanted' })).stream.destroy();
+    } catch (error) {
+      tunnel.close();
+      throw error;
+    }
+    if (this.#isEnded) tunnel.end();
+    else this.#direct = tunnel;
+  }
+}
+
+function headersOf({ host, name, origin, protocol }: TargetPort): Record<string, string> {
+  return {
+    [PROTOCOL]: protocol,
+    ...(name !== undefined && { [PORT]: name }),
+    ...(host !== undefined && { [HOST]: host }),
+    ...(origin && { [ORIGIN]: origin.address, [ORIGIN_MS]: origin.roundTripMs.toFixed(1) }),
+  };
+}

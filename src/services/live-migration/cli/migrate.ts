@@ -1,0 +1,103 @@
+/** `tendril migrate INSTANCE [--to TARGET]` */
+import type { Command } from 'commander';
+import { InvalidArgumentError } from 'commander';
+import type { ApiClient } from '../../../cli/api/api-client.ts';
+import { withClient } from '../../../cli/connect.ts';
+import { fullNameIn } from '../../../cli/namespaces.ts';
+import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/options.ts';
+import type { Shell } from '../../../cli/shell.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+
+interface MigrateFlags extends WaitFlags {
+  readonly to?: string;
+  readonly live?: boolean;
+}
+
+interface MigrationPlace {
+  readonly cluster?: string;
+  readonly node?: string;
+}
+
+export function register(program: Command, shell: Shell): void {
+  const command = program
+    .command('migrate')
+    .description(
+      'Moves an instance: a new instance starts on the target, then the old one stops. ' +
+        'The old one stays if there is no place for the new one within 2 minutes, or if the new ' +
+        'one is not ready within update.deadline.\n\n' +
+        'To cancel a migration, migrate the instance to the node where it runs now.',
+    )
+    .argument('<instance>', 'name of the instance, for example web-3')
+    .option(
+      '--to <target>',
+      'node, cluster or CLUSTER/NODE; if a node and a cluster have the same name: node/NAME or ' +
+        'cluster/NAME (default: any other node)',
+      checkPlace,
+    )
+    .option(
+      '--live',
+      'move a running virtual machine with its memory and disk, and wait until it has arrived',
+    );
+  addWaitOptions(command, 'the new instance runs');
+  addExamples(
+    command,
+    'tendril migrate web-3 --to n2',
+    'tendril migrate web-3 --to garching --wait',
+    'tendril migrate web-3 --to garching/n2',
+    'tendril migrate machine-1 --to n2 --live',
+  ).action(async (instance: string, flags: MigrateFlags, called: Command) => {
+    await withClient(shell, called, async (client) => {
+      const id = fullNameIn(client, 'instance', instance);
+      const { service, child, node: path } = await client.instance(id);
+      const place = flags.to === undefined ? {} : await resolvePlace(client, flags.to);
+      if (flags.live) return migrateLive(client, shell, id, place);
+      await client.migrate(id, place);
+      const effect = isThere(child, path, place) ? 'stays on' : 'is migrating to';
+      shell.stdout.write(
+        `instance/${id} ${flags.to === undefined ? 'is migrating' : `${effect} ${flags.to}`}\n`,
+      );
+      if (!flags.wait) return;
+      const { waitForServices } = await import('../../../cli/wait-running.ts');
+      await waitForServices(client, shell, [service], flags.timeout);
+    });
+  });
+}
+
+async function migrateLive(client: ApiClient, shell: Shell, id: string, place: MigrationPlace) {
+  await client.migrate(id, { ...place, live: true });
+  const { followMigration } = await import('./follow-migration.ts');
+  const { id: successor, migration, node } = await followMigration(client, shell, id);
+  const pause =
+    migration?.pauseMs === undefined ? '' : `; it was paused for ${migration.pauseMs} ms`;
+  shell.stdout.write(`instance/${id} runs on as ${successor} on ${node}${pause}\n`);
+}
+
+/** `path`: of the node, such as `garching/n2`. */
+function isThere(child: string | null, path: string, { cluster, node }: MigrationPlace): boolean {
+  return [child, path].includes([cluster, node].filter((name) => name !== undefined).join('/'));
+}
+
+function checkPlace(text: string): string {
+  if (!/^[a-z0-9-]+(\/[a-z0-9-]+)*$/.test(text))
+    throw new InvalidArgumentError(
+      'Expected a node, a cluster or CLUSTER/NODE, for example garching/n2.',
+    );
+  return text;
+}
+
+/** A name without a slash is a cluster, if there is a cluster of this name, else a node. */
+async function resolvePlace(client: ApiClient, text: string): Promise<MigrationPlace> {
+  const [first = '', ...rest] = text.split('/');
+  if (rest.length > 0) {
+    if (first === 'node') return { node: rest.join('/') };
+    if (first === 'cluster') return { cluster: rest.join('/') };
+    return { cluster: first, node: rest.join('/') };
+  }
+  try {
+    await client.child('cluster', first);
+    return { cluster: first };
+  } catch (error) {
+    if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
+    return { node: first };
+  }
+}

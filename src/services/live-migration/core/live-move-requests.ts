@@ -1,0 +1,128 @@
+/** How requests, decisions and the parent change the state of live migrations (ADR 0038). */
+import { isEqual } from '../../../core/base/equal.ts';
+import type { MigrationOrder } from '../../../core/model/messages/live-migration.ts';
+import { reportedReason } from '../../../core/model/messages/messages.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import {
+  type InstanceRecord,
+  MOVE_TIMEOUT_MS,
+  type ServiceRecord,
+} from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { reviseAssignment } from '../../reconcile/core/services.ts';
+
+/** Why the instance cannot move live, as far as the log knows. Null: it can. */
+export function liveMoveObstacle(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  isAtTarget: boolean,
+): string | null {
+  const spec = state.specOf(instance);
+  if (spec.runtime !== 'vm') return 'has no `runtime: vm` in its spec; migrate it without --live';
+  if (spec.resources.devices) return 'has devices of its node';
+  if (spec.selfOrganising) return 'belongs to a self-organising service';
+  if (isAtTarget) return 'runs there already';
+  if (instance.move !== null || instance.migration || state.successorOf(instance.id) !== null)
+    return 'is being replaced or moved already';
+  const isOutdated = instance.generation !== state.services.get(instance.service)?.generation;
+  return isOutdated ? 'waits for an update' : null;
+}
+
+/** A new instance becomes the target of the parent's migration, or of its predecessor's. */
+export function awaitMachine(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  { migration: ofParent }: ServiceRecord,
+): void {
+  if (ofParent) {
+    if (ofParent.role === 'target') instance.migration = ofParent;
+    return;
+  }
+  instance.migration = { id: instance.id, role: 'target' };
+  const old = state.instances.get(instance.replaces ?? '');
+  if (old?.move?.live === 'requested') state.setMove(old, { ...old.move, live: 'preparing' });
+}
+
+/** Only the source knows whether it has handed the machine over. So its report ends the move. */
+export function cancelTransfer(
+  state: OrchestratorState,
+  old: InstanceRecord,
+  changes: Changes,
+): void {
+  if (old.migration) giveOrder(state, old, { ...old.migration, isCancelled: true }, changes);
+}
+
+export function beginTransfer(
+  state: OrchestratorState,
+  old: InstanceRecord,
+  atMs: number,
+  changes: Changes,
+): void {
+  const successor = state.successorOf(old.id);
+  if (old.move?.live !== 'preparing' || !successor) return;
+  state.setMove(old, { ...old.move, live: 'transferring', deadlineMs: atMs + MOVE_TIMEOUT_MS });
+  giveOrder(state, old, { id: successor.id, role: 'source' }, changes);
+}
+
+/** The old instance keeps its order, so that it does not boot before it is stopped (LM5). */
+export function switchOver(
+  state: OrchestratorState,
+  old: InstanceRecord,
+  { atMs, pauseMs }: { readonly atMs: number; readonly pauseMs: number | undefined },
+  changes: Changes,
+): void {
+  const successor = state.successorOf(old.id);
+  if (old.move?.live !== 'transferring' || !successor) return;
+  state.setMove(old, { ...old.move, live: 'switched', deadlineMs: atMs + MOVE_TIMEOUT_MS });
+  giveOrder(state, successor, undefined, changes);
+  successor.lastMigration = { id: successor.id, phase: 'resumed', pauseMs };
+  const pause = pauseMs === undefined ? '' : `, after a pause of ${pauseMs} ms`;
+  changes.event(`instance/${successor.id}`, `continues the machine of ${old.id}${pause}`);
+}
+
+/** The move has ended without success. */
+export function endLiveMove(
+  state: OrchestratorState,
+  old: InstanceRecord,
+  problem: string,
+  changes: Changes,
+): void {
+  const id = state.successorOf(old.id)?.id ?? '';
+  old.lastMigration = { id, phase: 'failed', problem: reportedReason(problem) };
+  giveOrder(state, old, undefined, changes);
+}
+
+/**
+ * Passes an order of the parent on to the instances that the service has now. A later instance
+ * never becomes the source: it would report a machine as gone that it never had (LM1).
+ */
+export function passOrderOn(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  order: MigrationOrder | undefined,
+  changes: Changes,
+): void {
+  const before = service.migration;
+  if (isEqual(before, order)) return;
+  service.migration = order;
+  const kept = state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
+  const isNew = order !== undefined && order.id !== before?.id;
+  const isSettled = kept.length === 1 && kept[0]?.move === null;
+  for (const instance of kept) {
+    const hadOrder = before !== undefined && instance.migration?.id === before.id;
+    if (isNew ? isSettled : hadOrder) giveOrder(state, instance, order, changes);
+    else if (hadOrder) giveOrder(state, instance, undefined, changes);
+  }
+}
+
+function giveOrder(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  order: MigrationOrder | undefined,
+  changes: Changes,
+): void {
+  if (isEqual(instance.migration, order)) return;
+  instance.migration = order;
+  reviseAssignment(state, instance, changes);
+  changes.changedInstances.add(instance.id);
+}

@@ -1,0 +1,124 @@
+/**
+ * The decisions about live migrations of virtual machines (ADR 0038). A live move has four stages:
+ *
+ *   requested     there is no successor yet
+ *   preparing     the successor starts without a guest
+ *   transferring  the nodes copy the machine, and decide between them which one runs it
+ *   switched      the successor has the guest. The old instance stops when the successor is ready
+ *
+ * Invariants:
+ *  LM1. A successor loses its order only if it runs the guest, or has it and the source has left.
+ *  LM2. A move that fails ends with a reason, and its successor is removed.
+ *  LM3. No stage waits for ever, unless a node reports that it is still copying.
+ */
+import type { MigrationReport } from '../../../core/model/messages/live-migration.ts';
+import {
+  describeTarget,
+  type InstanceRecord,
+  isOverdue,
+  type RequestedMove,
+} from '../../../core/orchestrator/state/records.ts';
+import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { failureOf } from '../../rollouts/core/update-progress.ts';
+
+export function advanceLiveMoves(plan: ServicePlan): void {
+  for (const instance of plan.kept) {
+    if (plan.stopped.has(instance.id)) continue;
+    const { migration, move, replaces } = instance;
+    const problem = move?.live ? advance(plan, instance, move) : null;
+    if (problem !== null) {
+      plan.decisions.push({ do: 'giveUpMove', instance: instance.id, problem });
+      plan.dropSuccessorOf(instance);
+    }
+    if (migration?.role !== 'target' || plan.service.migration) continue;
+    // Without its source, it would wait for ever.
+    const old = plan.find(replaces ?? '');
+    if (!old) plan.stop(instance, 'surplus');
+    else if ((old.move?.live ?? 'requested') === 'requested') plan.dropSuccessorOf(old);
+  }
+}
+
+/** Returns why the move has failed. Null: it goes on. */
+function advance(plan: ServicePlan, old: InstanceRecord, move: RequestedMove): string | null {
+  const successor = plan.successors.get(old.id);
+  if (move.live === 'requested') {
+    if (!plan.isHere(old)) return `${old.child} is silent`;
+    if (plan.service.migration) return 'the parent moves it';
+    if (!successor && plan.mayPlaceMore) {
+      const { child: avoid, generation } = old;
+      plan.create(old, { target: move.target, avoid, generation, isLive: true });
+    }
+    return null;
+  }
+  if (!successor || plan.stopped.has(successor.id)) return 'its successor was lost or stopped';
+  if (move.live === 'preparing') return prepare(plan, old, successor);
+  if (move.live === 'transferring') return transfer(plan, old, successor, move);
+  // The guest is at the successor, whether it is ready or not.
+  if (isOverdue(move, plan.context.nowMs)) plan.stop(old, 'migrating');
+  return null;
+}
+
+function prepare(plan: ServicePlan, old: InstanceRecord, successor: InstanceRecord): string | null {
+  if (successor.child === null || plan.unplaced.has(successor.id)) {
+    const place = successor.target ? describeTarget(successor.target) : 'another place';
+    return `it does not fit at ${place}: ${plan.context.problemOf(successor)}`;
+  }
+  if (!plan.isHere(old)) return `${old.child} is silent`;
+  const { state = 'RUNNING' } = plan.context.observations.reportOf(old) ?? {};
+  if (state !== 'RUNNING') return `${old.id} does not run any more`;
+  const problem = targetProblem(plan, successor) ?? failureOf(plan, successor);
+  if (problem === null && reportOf(plan, successor, successor.id)?.phase === 'waiting')
+    plan.decisions.push({ do: 'beginTransfer', instance: old.id });
+  return problem;
+}
+
+function transfer(
+  plan: ServicePlan,
+  old: InstanceRecord,
+  successor: InstanceRecord,
+  move: RequestedMove,
+): string | null {
+  const { nowMs, observations } = plan.context;
+  const source = reportOf(plan, old, successor.id);
+  const target = reportOf(plan, successor, successor.id);
+  const hasLeft = source?.phase === 'left';
+  if (target?.phase === 'resumed' || (hasLeft && target?.phase === 'received')) {
+    const pauseMs = target.pauseMs ?? source?.pauseMs;
+    plan.decisions.push({ do: 'switchOver', instance: old.id, pauseMs });
+    return null;
+  }
+  if (!plan.isHere(old)) return `${old.child} is silent`;
+  if (source?.phase === 'failed') {
+    // QEMU at the target also ends when the source gives up.
+    const crash = old.migration?.isCancelled ? null : crashOf(plan, successor);
+    return [source.problem, crash].filter(Boolean).join('; ');
+  }
+  // The source notices each failure of the target, and only the source can end the transfer safely.
+  if (source && !hasLeft) return null;
+  // A cluster has replaced one of the two instances, or the source has ended before it connected.
+  const isHeard = observations.reportOf(old)?.isUnheard === undefined && plan.mayReport(old);
+  const isAbandoned = hasLeft ? target?.phase === 'waiting' : isHeard;
+  if (isAbandoned && isOverdue(move, nowMs)) return 'the nodes do not copy the machine';
+  return targetProblem(plan, successor);
+}
+
+function targetProblem(plan: ServicePlan, successor: InstanceRecord): string | null {
+  const { phase, problem = '' } = reportOf(plan, successor, successor.id) ?? {};
+  return crashOf(plan, successor) ?? (phase === 'failed' ? problem : null);
+}
+
+function crashOf({ context }: ServicePlan, successor: InstanceRecord): string | null {
+  const { reason, state } = context.observations.reportOf(successor) ?? {};
+  const hasFailed = state === 'FAILED' || successor.child === null;
+  return hasFailed ? `${successor.id} has failed: ${reason ?? 'it has no place'}` : null;
+}
+
+/** A report about an earlier migration does not count. */
+function reportOf(
+  { context }: ServicePlan,
+  instance: InstanceRecord,
+  id: string,
+): MigrationReport | undefined {
+  const report = context.observations.reportOf(instance)?.migration;
+  return report?.id === id ? report : undefined;
+}

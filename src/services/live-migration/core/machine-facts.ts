@@ -1,0 +1,26 @@
+/** What two nodes compare before a virtual machine moves from one to the other (ADR 0038). */
+import * as z from 'zod/mini';
+import { boundedString } from '../../../core/base/length-checks.ts';
+
+const fact = boundedString(128);
+
+export const machineFactsSchema = z.object({
+  architecture: fact,
+  /** `KVM` or `emulation`. */
+  accelerator: fact,
+  /** The model that the guest sees, if it depends on the node. */
+  processor: fact,
+  qemu: z.object({ major: z.int(), minor: z.int() }),
+});
+export type MachineFacts = z.output<typeof machineFactsSchema>;
+
+/** The first difference, for a person to read. Null: the target can continue the guest. */
+export function incompatibility(source: MachineFacts, target: MachineFacts): string | null {
+  for (const key of ['architecture', 'accelerator', 'processor'] as const)
+    if (source[key] !== target[key])
+      return `the ${key} is ${source[key]} at the source, but ${target[key]} at the target`;
+  // A later QEMU may send the state of a device in a format that an earlier one does not know.
+  const [from, to] = [source.qemu, target.qemu];
+  if ((to.major - from.major || to.minor - from.minor) >= 0) return null;
+  return `the target has QEMU ${to.major}.${to.minor}, and needs ${from.major}.${from.minor} or later`;
+}

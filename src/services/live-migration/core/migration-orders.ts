@@ -1,0 +1,54 @@
+/**
+ * What the order of a live migration means for an instance on its node (ADR 0038). The driver
+ * carries the order out, and reports its phases.
+ *
+ * Invariants:
+ *  LM3. No guest stays paused after its order has ended, also if tendril restarts at that moment.
+ *  LM5. An instance with an order does not boot. A target starts once, without a guest.
+ */
+
+import type { EmitEffect } from '../../../core/agent/contract.ts';
+import type { InstanceOnNode } from '../../../core/agent/instance-on-node.ts';
+import { isEqual } from '../../../core/base/equal.ts';
+import {
+  isSwitchingOver,
+  type MigrationOrder,
+} from '../../../core/model/messages/live-migration.ts';
+
+export interface InstanceMigration {
+  /** The order that the driver has got. */
+  order: MigrationOrder | null;
+  /** Whether its QEMU was started as a target, and has not continued the guest yet. */
+  awaitsGuest: boolean;
+}
+
+/** The process of the instance runs: it was started, or it has outlived a restart of tendril. */
+export function noteProcess(instance: InstanceOnNode, isAdopted: boolean): void {
+  const { migration: order, spec } = instance.runtimeAssignment ?? instance.assignment;
+  const mayBePaused = order !== undefined || (isAdopted && spec.runtime === 'vm'); // LM3
+  instance.migration = mayBePaused ? { order: null, awaitsGuest: order?.role === 'target' } : null;
+}
+
+/** Tells the driver when the order begins, changes or ends. */
+export function followOrder(instance: InstanceOnNode, emit: EmitEffect): void {
+  const { assignment, id, migration } = instance;
+  const order = assignment.migration;
+  const told = migration?.order;
+  if (migration && (!order || (told && told.id !== order.id))) {
+    instance.isBusy = true;
+    emit({ type: 'endMigration', id });
+    return;
+  }
+  if (!order || isEqual(order, told)) return;
+  if (order.role === 'target' && !instance.isProcessRunning) return;
+  instance.migration = { order, awaitsGuest: migration?.awaitsGuest ?? false };
+  emit({ type: 'migrateInstance', id, order });
+}
+
+/** Whether the instance must neither be started nor checked now (LM5). */
+export function isHeldByMigration(instance: InstanceOnNode): boolean {
+  const { assignment, isProcessRunning, report, state } = instance;
+  if (isProcessRunning) return isSwitchingOver(report.migration);
+  const role = assignment.migration?.role;
+  return role === 'source' || (role === 'target' && state !== 'SCHEDULED_NODE');
+}

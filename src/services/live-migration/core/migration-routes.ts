@@ -1,0 +1,36 @@
+/**
+ * Where an orchestrator passes the stream of a live migration (ADR 0038).
+ *
+ *  LM4. Only the source reaches the target of a migration.
+ */
+import { CodedError } from '../../../core/model/errors.ts';
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { assignmentOf, parentKey } from '../../reconcile/core/services.ts';
+
+/** The successor, or else the id that the parent has for the source. Throws `not_found`. */
+export function routeFromSource(
+  state: OrchestratorState,
+  child: string,
+  source: string,
+): InstanceRecord | string {
+  const instance = state.instances.get(source);
+  if (instance?.child === child && instance.migration?.role === 'source') {
+    const service = state.services.get(instance.service);
+    if (service?.migration?.id === instance.migration.id) return assignmentOf(service);
+    const successor = state.successorOf(source);
+    if (successor && isTarget(successor)) return successor;
+  }
+  throw new CodedError('not_found', `a live migration of ${source}`);
+}
+
+/** `assignment`: the id that the parent has for the target. Throws `not_found`. */
+export function routeFromParent(state: OrchestratorState, assignment: string): InstanceRecord {
+  const target = state.instancesOf(parentKey(assignment)).find(isTarget);
+  if (target) return target;
+  throw new CodedError('not_found', `a live migration to ${assignment}`);
+}
+
+function isTarget({ child, leaving, lost, migration }: InstanceRecord): boolean {
+  return migration?.role === 'target' && child !== null && leaving === null && !lost;
+}

@@ -1,0 +1,171 @@
+/**
+ * The steps with which a node sends a running virtual machine to another node (ADR 0038). The
+ * driver performs one step at a time, and reports how it ends.
+ *
+ * Invariants:
+ *  LM1. The target continues the guest only after the source's QEMU has ended.
+ *  LM2. After a failure before that, the guest runs on at the source.
+ *  LM3. Each step has a time limit. A guest that cannot be continued is ended, so that it boots.
+ */
+import { limits } from '../../../core/base/limits/limits.ts';
+import type {
+  MigrationPhase,
+  MigrationReport,
+} from '../../../core/model/messages/live-migration.ts';
+import { reportedReason } from '../../../core/model/messages/messages.ts';
+
+export const SOURCE_STEPS = [
+  'connect', // the target checks that the machines are compatible
+  'copyDisk',
+  'copyMemory', // ends when QEMU has paused the guest
+  'copyRest', // ends when the target has confirmed that it has everything
+  'handOver', // ends QEMU: the commit point
+  'resumeTarget',
+] as const;
+
+/** `takeBack` cancels the copies and continues the guest. `endMachine` ends QEMU. */
+export type SourceStep = (typeof SOURCE_STEPS)[number] | 'takeBack' | 'endMachine';
+
+export interface TransferProgress {
+  readonly remainingBytes: number;
+  readonly totalBytes: number;
+  /** Grows with each byte that is sent. */
+  readonly sentBytes: number;
+  /** How often QEMU has begun to copy what the guest has changed. */
+  readonly passes: number;
+}
+
+/**
+ * The outcome of a step names it, because a step that was given up may end late. `pauseMs`: the
+ * pause so far, from `copyMemory` and `resumeTarget`.
+ */
+export type SourceInput =
+  | {
+      readonly type: 'stepFinished';
+      readonly step: SourceStep;
+      readonly pauseMs?: number | undefined;
+    }
+  | { readonly type: 'stepFailed'; readonly step: SourceStep; readonly problem: string }
+  | { readonly type: 'progressed'; readonly step: SourceStep; readonly progress: TransferProgress }
+  /** By the user, or because the link or tendril ends. */
+  | { readonly type: 'interrupted'; readonly problem: string }
+  | { readonly type: 'timePassed' };
+
+export type SourceEffect =
+  /** Aborts the step before. `pausedMs`: how long the guest has been paused. */
+  | { readonly type: 'perform'; readonly step: SourceStep; readonly pausedMs: number }
+  | { readonly type: 'report'; readonly report: MigrationReport }
+  /** The last effect. */
+  | { readonly type: 'finish' };
+
+const PHASES: Readonly<Partial<Record<SourceStep, MigrationPhase>>> = {
+  connect: 'waiting',
+  copyDisk: 'disk',
+  copyMemory: 'memory',
+  copyRest: 'paused',
+};
+
+/** Each report passes all orchestrators above. */
+const REPORT_EACH_MS = 500;
+
+/**
+ * QEMU pauses the guest when it expects to send the rest of the memory in this time. An idle guest
+ * gets a short pause. A busy one gets a longer pause, so that its migration ends.
+ */
+export function allowedPauseMs(passes: number): number {
+  return 20 * Math.max(passes, 1);
+}
+
+export class MigrationSource {
+  readonly #id: string;
+  /** Null before the beginning and after the end. */
+  #step: SourceStep | null = null;
+  #deadlineMs = Number.POSITIVE_INFINITY;
+  #pausedAtMs: number | null = null;
+  #reportedAtMs = 0;
+  #sentBytes = 0;
+  #problem = '';
+
+  constructor(id: string) {
+    this.#id = id;
+  }
+
+  begin(nowMs: number): readonly SourceEffect[] {
+    return this.#perform('connect', nowMs);
+  }
+
+  nextWakeMs(): number {
+    return this.#deadlineMs;
+  }
+
+  step(nowMs: number, input: SourceInput): readonly SourceEffect[] {
+    const step = this.#step;
+    if (step === null || ('step' in input && input.step !== step)) return [];
+    switch (input.type) {
+      case 'stepFinished':
+        return this.#finished(step, input.pauseMs, nowMs);
+      case 'stepFailed':
+        return this.#failed(step, input.problem, nowMs);
+      case 'progressed':
+        return this.#progressed(step, input.progress, nowMs);
+      case 'interrupted':
+        return step in PHASES ? this.#failed(step, input.problem, nowMs) : [];
+      case 'timePassed':
+        if (nowMs < this.#deadlineMs) return [];
+        return this.#failed(step, `no progress for ${this.#limitMs / 1000} s`, nowMs);
+    }
+  }
+
+  get #limitMs(): number {
+    return this.#pausedAtMs === null ? limits.migrationSilenceMs : limits.migrationPausedStepMs;
+  }
+
+  #finished(step: SourceStep, pauseMs: number | undefined, nowMs: number): SourceEffect[] {
+    if (step === 'takeBack' || step === 'endMachine')
+      return this.#finish({ phase: 'failed', problem: this.#problem });
+    const next = SOURCE_STEPS[SOURCE_STEPS.indexOf(step) + 1];
+    if (next === undefined) return this.#finish({ phase: 'left', pauseMs });
+    if (step === 'copyMemory') this.#pausedAtMs = nowMs - (pauseMs ?? 0);
+    return this.#perform(next, nowMs);
+  }
+
+  #failed(step: SourceStep, problem: string, nowMs: number): SourceEffect[] {
+    // The orchestrator tells the target instead.
+    if (step === 'resumeTarget') return this.#finish({ phase: 'left' });
+    if (step === 'takeBack' && this.#pausedAtMs !== null) return this.#perform('endMachine', nowMs);
+    if (step === 'takeBack' || step === 'endMachine') return this.#finished(step, undefined, nowMs);
+    this.#problem = reportedReason(problem);
+    return this.#perform('takeBack', nowMs);
+  }
+
+  #progressed(step: SourceStep, progress: TransferProgress, nowMs: number): SourceEffect[] {
+    const { passes, remainingBytes, sentBytes, totalBytes } = progress;
+    if (passes > limits.migrationPasses)
+      return this.#failed(step, 'the guest changes its memory faster than the link', nowMs);
+    if (sentBytes > this.#sentBytes) this.#deadlineMs = nowMs + this.#limitMs;
+    this.#sentBytes = sentBytes;
+    if (nowMs - this.#reportedAtMs < REPORT_EACH_MS) return [];
+    return this.#report(step, nowMs, { remainingBytes, totalBytes });
+  }
+
+  #perform(step: SourceStep, nowMs: number): SourceEffect[] {
+    this.#step = step;
+    this.#sentBytes = 0;
+    this.#deadlineMs = nowMs + this.#limitMs;
+    const pausedMs = nowMs - (this.#pausedAtMs ?? nowMs);
+    return [...this.#report(step, nowMs), { type: 'perform', step, pausedMs }];
+  }
+
+  #report(step: SourceStep, nowMs: number, sizes: Partial<MigrationReport> = {}): SourceEffect[] {
+    const phase = PHASES[step];
+    if (phase === undefined) return [];
+    this.#reportedAtMs = nowMs;
+    return [{ type: 'report', report: { ...sizes, id: this.#id, phase } }];
+  }
+
+  #finish(outcome: Omit<MigrationReport, 'id'>): SourceEffect[] {
+    this.#step = null;
+    this.#deadlineMs = Number.POSITIVE_INFINITY;
+    return [{ type: 'report', report: { ...outcome, id: this.#id } }, { type: 'finish' }];
+  }
+}

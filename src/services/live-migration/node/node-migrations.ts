@@ -1,0 +1,145 @@
+/** The live migrations from and to this node (ADR 0038). Loaded for the first one. */
+
+import type { QemuMachine } from '../../../adapters/native/vm/qemu-machine.ts';
+import { type OpenedStream, type StreamRequest, Tunnel } from '../../../adapters/streams/tunnel.ts';
+import type { ChildIdentity } from '../../../adapters/tls/dial.ts';
+import { secureAsClient, secureAsServer } from '../../../adapters/tls/peer-tls.ts';
+import { KeyedQueue } from '../../../async/keyed-queue.ts';
+import type { AgentInput } from '../../../core/agent/contract.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { INSTANCE, KEY } from '../../../core/model/messages/connections.ts';
+import {
+  CANCELLED,
+  MIGRATION,
+  type MigrationOrder,
+  type MigrationReport,
+} from '../../../core/model/messages/live-migration.ts';
+import { reportedReason } from '../../../core/model/messages/messages.ts';
+import type { MigrationEffect } from '../../../drivers/agent/agent-driver-components.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import { describeFailure, MigrationReceiver } from './migration-receiver.ts';
+import { MigrationSender } from './migration-sender.ts';
+
+export interface NodeMigrationsComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Null: no QEMU of the instance runs. */
+  readonly openMachine: (instance: string) => Promise<QemuMachine | null>;
+  /** Resolves when its QEMU has ended. */
+  readonly endMachine: (instance: string) => Promise<void>;
+  readonly connections: () => Promise<{
+    /** To the orchestrator of this node. */
+    openStream(headers: Record<string, string>): Promise<OpenedStream>;
+    readonly identity: ChildIdentity;
+  }>;
+}
+
+export class NodeMigrations {
+  readonly #components: NodeMigrationsComponents;
+  /** By instance. */
+  readonly #ends = new Map<string, MigrationSender | MigrationReceiver>();
+  readonly #queue = new KeyedQueue();
+
+  constructor(components: NodeMigrationsComponents) {
+    this.#components = components;
+  }
+
+  /** The effects for one instance are carried out in their order. */
+  perform(effect: MigrationEffect, onInput: (input: AgentInput) => void): Promise<void> {
+    const { id } = effect;
+    return this.#queue.run(id, async () => {
+      if (effect.type === 'endMigration')
+        onInput({ type: 'migrationEnded', id, isRunning: await this.#end(id) });
+      else
+        await this.#follow(id, effect.order, (report) =>
+          onInput({ type: 'migrationProgressed', id, report }),
+        );
+    });
+  }
+
+  /** Serves a stream that the orchestrators have passed on from a source. */
+  async serve(request: StreamRequest): Promise<void> {
+    const instance = String(request.headers[INSTANCE]);
+    const { identity } = await this.#components.connections();
+    const receiver = this.#ends.get(instance);
+    if (!(receiver instanceof MigrationReceiver && receiver.isWaiting)) {
+      request.refuse(new CodedError('unavailable', `${instance} does not wait for a machine`));
+      return;
+    }
+    await secureAsServer(request.accept(), identity, String(request.headers[KEY])).then(
+      (session) => receiver.serve(session),
+      () => undefined, // the source reports it
+    );
+  }
+
+  /** Resolves when no guest of a source is paused. */
+  async close(): Promise<void> {
+    await this.#queue.settled();
+    await Promise.all([...this.#ends.keys()].map((id) => this.#interrupt(id, 'tendril stops')));
+  }
+
+  async #follow(
+    instance: string,
+    { id, isCancelled, role }: MigrationOrder,
+    report: (report: MigrationReport) => void,
+  ): Promise<void> {
+    const { clock, endMachine, openMachine } = this.#components;
+    if (!this.#ends.has(instance))
+      try {
+        const machine = await openMachine(instance);
+        if (machine === null && role === 'source') return report({ id, phase: 'left' });
+        if (machine === null) throw new CodedError('instance_ended', `${instance} has ended`);
+        const components = {
+          ...{ clock, machine, report },
+          endMachine: () => endMachine(instance),
+          openSession: () => this.#openSession(instance),
+        };
+        const end = new (role === 'source' ? MigrationSender : MigrationReceiver)(components, id);
+        this.#ends.set(instance, end);
+        void end.finished.then(() => {
+          machine.close();
+          this.#ends.delete(instance);
+        });
+      } catch (error) {
+        report({ id, phase: 'failed', problem: reportedReason(describeFailure(error)) });
+      }
+    if (isCancelled) await this.#interrupt(instance, CANCELLED);
+  }
+
+  /** Resolves to whether the guest runs (LM3). */
+  async #end(instance: string): Promise<boolean> {
+    const { endMachine, logger, openMachine } = this.#components;
+    await this.#interrupt(instance, 'the orchestrator has ended the migration');
+    let machine: QemuMachine | null = null;
+    try {
+      machine = await openMachine(instance);
+      if (machine === null) return false;
+      const hasGuest = (await machine.state()) !== 'empty';
+      await (hasGuest ? machine.resume() : endMachine(instance));
+      return hasGuest;
+    } catch (error) {
+      // If QEMU has ended meanwhile, its runtime reports that.
+      logger.warn({ instance, problem: describeFailure(error) }, 'QEMU does not answer');
+      return true;
+    } finally {
+      machine?.close();
+    }
+  }
+
+  async #interrupt(instance: string, problem: string): Promise<void> {
+    const end = this.#ends.get(instance);
+    end?.interrupt(problem);
+    await end?.finished;
+  }
+
+  async #openSession(instance: string): Promise<Tunnel> {
+    const connections = await this.#components.connections();
+    const { headers, stream } = await connections
+      .openStream({ [INSTANCE]: instance, [MIGRATION]: '1' })
+      .catch((error: unknown) => {
+        throw new CodedError('unreachable', `no way to the target: ${describeFailure(error)}`);
+      });
+    return new Tunnel(await secureAsClient(stream, connections.identity, String(headers[KEY])));
+  }
+}

@@ -1,0 +1,426 @@
+/**
+ * Applies the decisions of a round. Each one checks again whether it still holds, and is skipped if
+ * not.
+ */
+
+import { must, unreachable } from '../../../core/base/assert.ts';
+import type {
+  DecidedBy,
+  DecisionCause,
+  PlacementFacts,
+} from '../../../core/model/views/decisions.ts';
+import { noteStop } from '../../../core/orchestrator/children/instance-events.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { Decision } from '../../../core/orchestrator/state/commands.ts';
+import {
+  describeTarget,
+  type InstanceRecord,
+  type MigrationTarget,
+} from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { exceedsQuota, releasePlace, reservePlace } from '../../../core/quotas/allowed-copies.ts';
+import {
+  awaitMachine,
+  beginTransfer,
+  endLiveMove,
+  switchOver,
+} from '../../live-migration/core/live-move-requests.ts';
+import { applyVerdict } from '../../rollouts/core/versions.ts';
+import {
+  applyUserDecision,
+  countAddition,
+  exceedsMax,
+  isNeeded,
+  redirectUsers,
+} from '../../self-organising/core/apply-users.ts';
+import {
+  claimVolumes,
+  deletingVolume,
+  hasVolumes,
+  inheritsVolumes,
+  keepVolumes,
+  leaveVolumes,
+  ownerOf,
+  volumePlaces,
+} from '../../volumes/core/volumes.ts';
+import { adoptInstance, finishService, reviseAssignment } from './services.ts';
+
+/**
+ * How many stopped instances are remembered for each child. A child that has missed more gets its
+ * whole desired state.
+ */
+const UNSET_REMEMBERED = 256;
+
+/** Who has decided, and when. */
+interface DecisionAuthor extends DecidedBy {
+  readonly atMs: number;
+}
+
+export function applyDecision(
+  state: OrchestratorState,
+  decision: Decision,
+  decider: DecisionAuthor,
+  changes: Changes,
+): void {
+  const { atMs } = decider;
+  if (exceedsQuota(state, decision)) {
+    changes.capacityFreed = true;
+    return;
+  }
+  switch (decision.do) {
+    case 'create':
+      createInstance(state, decision, decider, changes);
+      return;
+    case 'completeVersion':
+    case 'failVersion':
+      applyVerdict(state, decision, atMs, changes);
+      return;
+    case 'moveUsers':
+    case 'setShare':
+    case 'confirmShare':
+      applyUserDecision(state, decision, atMs, changes);
+      return;
+    default:
+      changeInstance(state, decision, decider, changes);
+  }
+}
+
+type InstanceDecision = Extract<
+  Decision,
+  {
+    do:
+      | 'place'
+      | 'activate'
+      | 'unplace'
+      | 'stop'
+      | 'forget'
+      | 'lose'
+      | 'regain'
+      | 'giveUpMove'
+      | 'forgetTarget'
+      | 'beginTransfer'
+      | 'switchOver'
+      | 'adopt'
+      | 'keepVolumes';
+  }
+>;
+
+function changeInstance(
+  state: OrchestratorState,
+  decision: InstanceDecision,
+  decider: DecisionAuthor,
+  changes: Changes,
+): void {
+  const instance = state.instances.get(decision.instance);
+  if (!instance) {
+    if (decision.do === 'place') changes.capacityFreed = true;
+    return;
+  }
+  switch (decision.do) {
+    case 'place':
+      if (instance.leaving !== null || instance.child !== null) {
+        changes.capacityFreed = true;
+        return;
+      }
+      if (decision.isStaging) instance.isStaging = true;
+      addToDesiredState(state, instance, decision, decider, changes);
+      break;
+    case 'activate':
+      instance.isStaging = undefined;
+      reviseAssignment(state, instance, changes);
+      break;
+    case 'unplace':
+      if (instance.leaving !== null || instance.child === null) return;
+      unplaceInstance(state, instance, changes);
+      break;
+    case 'stop':
+      if (instance.leaving !== null && !isHurried(instance, decision)) return;
+      if (decision.leaving === 'idle' && isNeeded(state, instance)) return;
+      stopInstance(state, instance, decision, changes);
+      break;
+    case 'forget':
+      if (instance.leaving === null) return;
+      forgetInstance(state, instance, changes);
+      break;
+    case 'lose':
+      if (instance.lost || instance.leaving !== null || instance.child === null) return;
+      instance.lost = true;
+      changes.event(`instance/${instance.id}`, `lost: ${instance.child} is silent`, 'warning');
+      break;
+    case 'regain':
+      instance.lost = false;
+      changes.event(`instance/${instance.id}`, `is back with ${instance.child}`);
+      break;
+    case 'giveUpMove':
+      giveUpMove(state, instance, decision.problem, changes);
+      break;
+    case 'forgetTarget':
+      forgetFinishedMove(state, instance);
+      reviseAssignment(state, instance, changes);
+      break;
+    case 'beginTransfer':
+      beginTransfer(state, instance, decider.atMs, changes);
+      break;
+    case 'switchOver':
+      switchOver(state, instance, { atMs: decider.atMs, pauseMs: decision.pauseMs }, changes);
+      break;
+    case 'adopt':
+      if (instance.leaving !== null) return;
+      adoptInstance(state, instance, decision.generation, changes);
+      claimVolumes(state, instance, decider.atMs);
+      break;
+    case 'keepVolumes':
+      keepVolumes(state, instance);
+      break;
+    default:
+      unreachable(decision);
+  }
+  instance.changedAtMs = decider.atMs;
+  changes.changedServices.add(instance.service);
+  changes.changedInstances.add(instance.id);
+  if (instance.replaces !== null) changes.changedInstances.add(instance.replaces);
+}
+
+/** Its child has refused it. */
+function unplaceInstance(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  changes: Changes,
+): void {
+  leaveVolumes(state, instance, true);
+  removeFromDesiredState(state, instance, changes);
+  state.assign(instance, null);
+  forgetFinishedMove(state, instance);
+  state.setMove(instance, null); // it has no place that it could leave
+  if (instance.migration?.role === 'source') instance.migration = undefined;
+}
+
+function stopInstance(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  decision: Extract<Decision, { do: 'stop' }>,
+  changes: Changes,
+): void {
+  noteStop(state, instance, decision.leaving, changes);
+  leaveVolumes(state, instance, false);
+  if (decision.leaving === 'updating') reservePlace(state, instance);
+  instance.leaving = decision.leaving;
+  redirectUsers(state, instance);
+  if (decision.leaving === 'idle') endIdle(state, instance);
+  removeFromDesiredState(state, instance, changes, decision);
+}
+
+/** It waits for the last user, and now has to end at once. */
+function isHurried({ leaving }: InstanceRecord, decision: Decision): boolean {
+  return leaving === 'idle' && decision.do === 'stop' && decision.leaving !== 'idle';
+}
+
+/** The service wants one instance less. */
+function endIdle(state: OrchestratorState, instance: InstanceRecord): void {
+  const service = must(state.services.get(instance.service), `service ${instance.service}`);
+  if (!service.deleting) service.replicas -= 1;
+}
+
+/** `given`: why a live migration has failed. */
+function giveUpMove(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  given: string | undefined,
+  changes: Changes,
+): void {
+  const { id, move } = instance;
+  if (move === null) return;
+  const problem = given ?? moveProblem(state, id, move.target);
+  changes.event(`instance/${id}`, `stays: ${problem}`, 'warning');
+  if (move.live) endLiveMove(state, instance, problem, changes);
+  state.setMove(instance, null);
+}
+
+function moveProblem(state: OrchestratorState, moved: string, target: MigrationTarget): string {
+  const successor = state.successorOf(moved);
+  return successor && successor.child !== null
+    ? `${successor.id} does not work on ${successor.child}`
+    : `no place found at ${describeTarget(target)} in time`;
+}
+
+/** Its child has confirmed that it is gone. */
+function forgetInstance(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  changes: Changes,
+): void {
+  if (instance.child !== null) changes.changedChildren.add(instance.child);
+  changes.capacityFreed = true;
+  const successors = state.successorsOf(instance.id);
+  state.removeInstance(instance);
+  changes.removedInstances.push(instance.id);
+  for (const other of successors)
+    if (other.service === instance.service && other.child === null)
+      forgetFinishedMove(state, other);
+  finishService(state, instance.service, changes);
+}
+
+/**
+ * The target of a move counts until the moved instance is told to stop. If the place is lost later,
+ * the successor may go anywhere.
+ */
+function forgetFinishedMove(state: OrchestratorState, instance: InstanceRecord): void {
+  const old = instance.replaces === null ? undefined : state.instances.get(instance.replaces);
+  if (old && old.leaving === null) return;
+  instance.target = null;
+  instance.avoid = null;
+}
+
+function createInstance(
+  state: OrchestratorState,
+  decision: Extract<Decision, { do: 'create' }>,
+  decider: DecisionAuthor,
+  changes: Changes,
+): void {
+  const { atMs } = decider;
+  const service = state.services.get(decision.service);
+  if (
+    !service?.specs.has(decision.generation) ||
+    service.deleting ||
+    decision.number < state.nextNumber ||
+    (decision.replaces === null && exceedsMax(service, decision.addition))
+  ) {
+    if (decision.child !== null) changes.capacityFreed = true;
+    return;
+  }
+  state.nextNumber = decision.number + 1;
+  releasePlace(service, decision.place);
+  const instance: InstanceRecord = {
+    id: decision.id,
+    service: decision.service,
+    generation: decision.generation,
+    createdAtMs: atMs,
+    replaces: decision.replaces,
+    isStaging: decision.isStaging,
+    target: decision.target,
+    avoid: decision.avoid,
+    place: decision.place,
+    addition: decision.addition,
+    child: null,
+    since: 0,
+    leaving: null,
+    lost: false,
+    move: null,
+    changedAtMs: atMs,
+  };
+  if (decision.isLive || service.migration) awaitMachine(state, instance, service);
+  state.addInstance(instance);
+  if (decision.addition && decision.replaces === null)
+    countAddition(service, decision.addition, atMs);
+  changes.changedServices.add(decision.service);
+  changes.changedInstances.add(instance.id);
+  // The replaced instance now has a successor.
+  if (decision.replaces !== null) changes.changedInstances.add(decision.replaces);
+  if (decision.child !== null)
+    addToDesiredState(
+      state,
+      instance,
+      { child: decision.child, seen: decision.seen },
+      decider,
+      changes,
+    );
+}
+
+interface ChosenPlace {
+  readonly child: string;
+  readonly seen?: PlacementFacts | undefined;
+}
+
+/**
+ * Assigns the instance to the child, under a new version of the child's desired state, and adds a
+ * decision record.
+ */
+function addToDesiredState(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  placed: ChosenPlace,
+  decider: DecisionAuthor,
+  changes: Changes,
+): void {
+  const { child, seen = null } = placed;
+  const { atMs, term, leader, votes } = decider;
+  const member = state.children.get(child);
+  if (!member) return;
+  // S6, also if the state has changed since the decision.
+  if (
+    hasVolumes(state, instance) &&
+    ((!inheritsVolumes(state, instance, child) &&
+      volumePlaces(state, instance).userAt(child, member.record.kind, state.specOf(instance))) ||
+      deletingVolume(state, ownerOf(state, instance), state.specOf(instance), child))
+  ) {
+    changes.capacityFreed = true;
+    return;
+  }
+  const cause = causeOf(state, instance);
+  const { id, service, replaces } = instance;
+  const request = requestBehind(state, instance, cause);
+  state.decisions.append({
+    atMs,
+    cause,
+    service,
+    instance: id,
+    replaces,
+    request,
+    seen,
+    choice: child,
+    term,
+    leader,
+    votes,
+  });
+  member.version += 1;
+  state.assign(instance, child);
+  instance.since = member.version;
+  instance.revised = instance.updatedSince = undefined; // versions of the child before
+  instance.changedAtMs = atMs;
+  claimVolumes(state, instance, atMs);
+  changes.reassignedChildren.add(child);
+  changes.event(`instance/${instance.id}`, `placed on ${child}`);
+}
+
+/** Why the instance needs a place. */
+function causeOf(state: OrchestratorState, instance: InstanceRecord): DecisionCause {
+  if (instance.since > 0) return 'refused'; // it has been assigned before
+  if (instance.replaces === null) return instance.addition?.cause ?? 'create';
+  const old = state.instances.get(instance.replaces);
+  if (!old || old.lost) return 'replace';
+  return old.generation === instance.generation ? 'migrate' : 'update';
+}
+
+function requestBehind(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  cause: DecisionCause,
+): string | null {
+  const old = instance.replaces === null ? undefined : state.instances.get(instance.replaces);
+  if (cause === 'migrate') return old?.move?.request ?? null;
+  return cause === 'create' || cause === 'update'
+    ? (state.services.get(instance.service)?.request ?? null)
+    : null;
+}
+
+/**
+ * Removes the instance from the desired state of its child. The record stays until the child
+ * confirms that the instance is gone.
+ */
+function removeFromDesiredState(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  changes: Changes,
+  { isWithdrawn, leaving }: Partial<Extract<Decision, { do: 'stop' }>> = {},
+): void {
+  if (instance.child === null) return;
+  const member = must(state.children.get(instance.child), `child ${instance.child}`);
+  member.version += 1;
+  instance.since = member.version;
+  const isUnused = leaving === 'idle' || undefined;
+  member.unset.push({ id: instance.id, version: member.version, isWithdrawn, isUnused });
+  while (member.unset.length > UNSET_REMEMBERED)
+    member.forgottenVersion = must(member.unset.shift(), 'unset').version;
+  changes.reassignedChildren.add(instance.child);
+  changes.capacityFreed = true;
+}

@@ -1,0 +1,230 @@
+/**
+ * Puts the contents of configs, the sealed secrets and the hashes of artifacts into the specs of
+ * services.
+ */
+
+import { DEFAULT_NAMESPACE, namespaceOf } from '../../../core/base/namespaces.ts';
+import type { ConfigSpec } from '../../../core/kinds/config/schema.ts';
+import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
+import { type BlobReference, contentsOf } from '../../../core/model/spec/artifact.ts';
+import { IMAGE_ARCHIVE_PATH, imageArchiveOf } from '../../../core/model/spec/container.ts';
+import {
+  imageLoginOf,
+  type UsedSecret,
+  VARIABLE_PATTERN,
+} from '../../../core/model/spec/secrets.ts';
+import type {
+  InstanceFile,
+  PlainSpec,
+  ServiceSpec,
+  SpecWithVariants,
+} from '../../../core/model/spec/service.ts';
+import { mayUse } from '../../../core/model/spec/sharing.ts';
+import type { Variant } from '../../../core/model/spec/variant-schema.ts';
+import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
+import { bootArtifactsOf, WITHOUT_BOOT_FILES } from '../../../core/model/spec/vm.ts';
+import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { ArtifactSpec } from '../../../features/artifacts/core/kind/schema.ts';
+
+/** The configs, secrets and artifacts of an orchestrator, by kind and name. */
+interface Contents {
+  resource(kind: string, name: string): Pick<ResourceRecord, 'spec'> | undefined;
+}
+
+/** Only what the namespace may use (NS4). */
+function contentsFor(state: Contents, namespace: string): Contents {
+  return {
+    resource(kind, name) {
+      const found = state.resource(kind, name);
+      const shared = kind === 'Artifact' ? (found?.spec as ArtifactSpec | undefined) : undefined;
+      return mayUse(namespace, namespaceOf(name), shared) ? found : undefined;
+    },
+  };
+}
+
+/** A service or a task. */
+type UserOfContents = Pick<PlainSpec, 'runtime' | 'configs' | 'secrets' | 'artifacts'> &
+  Partial<Pick<ServiceSpec, 'publish'>>;
+
+/** The configs, secrets and artifacts that the service or the task uses, as `Config/web`. */
+export function resourcesUsedBy(spec: UserOfContents | SpecWithVariants): string[] {
+  if (spec.runtime === undefined) return [...new Set(plainSpecsOf(spec).flatMap(resourcesUsedBy))];
+  const imageLogin = imageLoginOf(spec);
+  return [
+    ...spec.configs.map(({ name }) => `Config/${name}`),
+    ...spec.secrets.map(({ name }) => `Secret/${name}`),
+    ...(imageLogin === undefined ? [] : [`Secret/${imageLogin}`]),
+    ...certificatesOf(spec).map((name) => `Secret/${name}`),
+    ...artifactsOf(spec).map(({ name }) => `Artifact/${name}`),
+  ];
+}
+
+/** What the service uses and what does not exist, for a person to read. */
+export function missingContents(
+  all: Contents,
+  spec: UserOfContents | SpecWithVariants,
+  namespace: string,
+): string[] {
+  if (spec.runtime === undefined)
+    return [
+      ...new Set(plainSpecsOf(spec).flatMap((plain) => missingContents(all, plain, namespace))),
+    ];
+  const state = contentsFor(all, namespace);
+  const missing = resourcesUsedBy(spec).flatMap((resource) => {
+    const [kind = '', name = ''] = resource.split('/');
+    if (state.resource(kind, name)) return [];
+    const sharing = namespaceOf(name) === namespace ? '' : ` with sharedWith: [${namespace}]`;
+    return `${kind.toLowerCase()} ${name}${sharing}`;
+  });
+  const imageLogin = imageLoginOf(spec);
+  const login = imageLogin === undefined ? null : secretNamed(state, imageLogin);
+  if (login && !('username' in login.digests && 'password' in login.digests))
+    missing.push(`username and password in secret ${imageLogin}`);
+  const archive = imageArchiveOf(spec);
+  if (archive !== undefined && artifactNamed(state, archive)?.folder)
+    missing.push(`an image archive in artifact ${archive}, which is a folder`);
+  for (const { name, path } of bootArtifactsOf(spec))
+    if (artifactNamed(state, name)?.folder)
+      missing.push(`a file for spec.${path} in artifact ${name}, which is a folder`);
+  for (const name of certificatesOf(spec)) {
+    const { digests } = secretNamed(state, name) ?? {};
+    if (digests && !('certificate' in digests && 'key' in digests))
+      missing.push(`certificate and key in secret ${name}`);
+  }
+  return missing;
+}
+
+/** Includes the archive with the image, and the files from which a guest boots. */
+function artifactsOf(spec: UserOfContents): ServiceSpec['artifacts'] {
+  const name = imageArchiveOf(spec);
+  if (name === undefined) return [...spec.artifacts, ...bootArtifactsOf(spec)];
+  return [...spec.artifacts, { name, path: IMAGE_ARCHIVE_PATH }];
+}
+
+/** The secrets with the certificates of published hosts. */
+function certificatesOf({ publish = [] }: Pick<UserOfContents, 'publish'>): readonly string[] {
+  return [...new Set(publish.flatMap(({ certificate }) => certificate ?? []))];
+}
+
+/**
+ * Variables of the service win over those of its secrets, and these over those of its configs. A
+ * later config or secret wins over an earlier one.
+ */
+export function withContents(all: Contents, declared: PlainSpec, namespace: string): PlainSpec;
+export function withContents(all: Contents, declared: ServiceSpec, namespace: string): ServiceSpec;
+export function withContents(all: Contents, declared: ServiceSpec, namespace: string): ServiceSpec {
+  const isMarked = namespace === (declared.namespace ?? DEFAULT_NAMESPACE);
+  const spec = isMarked ? declared : { ...declared, namespace };
+  if (resourcesUsedBy(spec).length === 0) return spec;
+  const state = contentsFor(all, namespace);
+  const env: Record<string, string> = {};
+  const files = new Map<string, InstanceFile>();
+  for (const { name, folder, onChange } of spec.configs) {
+    const { data } = (state.resource('Config', name)?.spec ?? { data: {} }) as ConfigSpec;
+    for (const [key, text] of Object.entries(data)) {
+      if (folder !== undefined)
+        files.set(`${folder}/${key}`, { path: `${folder}/${key}`, text, onChange });
+      else if (VARIABLE_PATTERN.test(key)) env[key] = text;
+    }
+  }
+  for (const { name, folder } of spec.secrets)
+    if (folder === undefined)
+      for (const key of Object.keys(secretNamed(state, name)?.digests ?? {})) delete env[key];
+  for (const file of spec.files) files.set(file.path, file);
+  const contents = {
+    configs: [],
+    secrets: [],
+    env: { ...env, ...spec.env },
+    files: [...files.values()],
+    sealed: sealedSecretsOf(state, spec),
+    artifacts: [],
+    blobs: blobsOf(state, spec),
+    publish: spec.publish.map(({ certificate: _, ...port }) => port),
+  };
+  if (spec.runtime === undefined)
+    return { ...spec, ...contents, variants: spec.variants.map(withoutNames) };
+  if (spec.runtime === 'vm') return { ...spec, ...contents, ...WITHOUT_BOOT_FILES };
+  return spec.runtime === 'container'
+    ? { ...spec, ...contents, imageLogin: undefined, imageArchive: undefined }
+    : { ...spec, ...contents };
+}
+
+/** The fields that name secrets or artifacts. A cluster would look for them among its own. */
+const NAMING_FIELDS = [
+  'artifacts',
+  'imageLogin',
+  'imageArchive',
+  ...Object.keys(WITHOUT_BOOT_FILES),
+];
+
+function withoutNames(variant: Variant): Variant {
+  const kept = { ...variant };
+  for (const field of NAMING_FIELDS) delete kept[field];
+  return kept;
+}
+
+function blobsOf(state: Contents, spec: ServiceSpec): ServiceSpec['blobs'] {
+  const blobs = plainSpecsOf(spec).flatMap((plain) =>
+    artifactsOf(plain).flatMap(({ name, path }) => {
+      const present = artifactNamed(state, name);
+      return present ? { name, path, ...present, ...variantOf(plain) } : [];
+    }),
+  );
+  return blobs.length === 0 ? undefined : blobs;
+}
+
+/** Without the artifacts that their owners share no longer. `spec`: with its contents. */
+export function withoutUnshared(all: Contents, spec: ServiceSpec): ServiceSpec {
+  const { blobs = [], namespace = DEFAULT_NAMESPACE } = spec;
+  const usable = contentsFor(all, namespace);
+  const kept = blobs.filter(
+    ({ name }) => namespaceOf(name) === namespace || usable.resource('Artifact', name),
+  );
+  if (kept.length === blobs.length) return spec;
+  return { ...spec, blobs: kept.length === 0 ? undefined : kept };
+}
+
+function variantOf({ variant }: PlainSpec): Pick<PlainSpec, 'variant'> {
+  return variant === undefined ? {} : { variant };
+}
+
+function sealedSecretsOf(state: Contents, spec: ServiceSpec): ServiceSpec['sealed'] {
+  const uses: Omit<UsedSecret, 'digest'>[] = [
+    ...spec.secrets.map((use) => ({ ...use, isImageLogin: false })),
+    ...plainSpecsOf(spec).flatMap((plain) => {
+      const name = imageLoginOf(plain);
+      if (name === undefined) return [];
+      return { name, onChange: 'none', isImageLogin: true, ...variantOf(plain) } as const;
+    }),
+    ...certificatesOf(spec).map((name) => {
+      const ports = spec.publish.filter(({ certificate }) => certificate === name);
+      const hosts = ports.flatMap(({ host }) => host ?? []);
+      return { name, hosts, onChange: 'none', isImageLogin: false } as const;
+    }),
+  ];
+  const found = uses.flatMap((use) => {
+    const secret = secretNamed(state, use.name);
+    return secret ? { used: { ...use, digest: secret.digest }, text: secret.text } : [];
+  });
+  if (found.length === 0) return undefined;
+  return { used: found.map(({ used }) => used), texts: found.map(({ text }) => text) };
+}
+
+function artifactNamed(state: Contents, name: string): BlobReference | undefined {
+  const spec = state.resource('Artifact', name)?.spec as ArtifactSpec | undefined;
+  return spec && contentsOf(spec);
+}
+
+export function secretNamed(state: Contents, name: string): SealedSecretSpec | undefined {
+  return state.resource('Secret', name)?.spec as SealedSecretSpec | undefined;
+}
+
+/** `user`: such as `service web`. `missing`: from `missingContents`. */
+export function explainMissing(user: string, missing: readonly string[]): string {
+  const lacksArtifact = missing.some((one) => one.startsWith('artifact '));
+  const isForeign = missing.some((one) => / shared ?with/i.test(one));
+  const sending = lacksArtifact ? '; send an artifact with tendril artifact put NAME PATH' : '';
+  const advice = isForeign ? '; check the name, and ask its owner to share it' : sending;
+  const problem = isForeign ? 'is not there or not shared' : 'is not there';
+  return `${user} uses what ${problem}: ${missing.join(', ')}${advice}`;
+}

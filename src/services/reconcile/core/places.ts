@@ -1,0 +1,151 @@
+/**
+ * Services with one instance for each place (`replicas: per-node` and `per-cluster`, ADR 0022). A
+ * place is a child of this orchestrator. With `per-cluster`, its own nodes together are one place.
+ *
+ * Invariants:
+ *  Q1. Each place has at most one instance, besides its successor.
+ *  Q2. No instance stays at a child that does not meet `placement`, or that is being drained.
+ *  Q3. Nothing else withdraws an instance from its place: no cordon, no offline node, and no lack
+ *      of a runtime, a device or capacity (ADR 0048).
+ */
+
+import { hasUnknownNodes } from '../../../core/capacity/summaries.ts';
+import { reportedReason } from '../../../core/model/messages/messages.ts';
+import type { Summary } from '../../../core/model/messages/summary.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { nameOfVariant } from '../../../core/model/spec/variant-schema.ts';
+import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
+import type { ChildState, InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { matchesPlacement, suitsAvailableNode } from '../../../core/placement/explain.ts';
+import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
+import {
+  adjustAllowedCopies,
+  countFreeCopies,
+  isReserved,
+} from '../../../core/quotas/allowed-copies.ts';
+import { isRecreating } from '../../rollouts/core/update-progress.ts';
+import type { PlacementDemand } from '../../scheduling/core/demands.ts';
+import type { ServicePlan } from './service-plan.ts';
+
+/** Stands for all nodes of this orchestrator. No child has this name. */
+export const OWN_NODES = '';
+
+/**
+ * The places that `placement` may select. An existing instance stays at each of them (Q3).
+ *  - `open`: the place needs an instance.
+ *  - `closed`: it gets no new instance, because its matching nodes are unavailable or cannot run
+ *    the service.
+ *  - `unknown`: it gets no new instance, because it has not reported all of its nodes.
+ */
+export type PlaceState = (typeof PLACE_STATES)[number];
+export type Places = ReadonlyMap<string, PlaceState>;
+
+/** Of the states of several nodes, the first one in this list counts. */
+const PLACE_STATES = ['open', 'closed', 'unknown'] as const;
+
+export function isForEachPlace(spec: ServiceSpec): boolean {
+  return typeof spec.replicas === 'string';
+}
+
+/** 0 if the service has an instance for each place instead of a number. */
+export function replicasOf({ replicas }: ServiceSpec): number {
+  return typeof replicas === 'number' ? replicas : 0;
+}
+
+/**
+ * The only place where the instance may run. Undefined: any child. An instance from when the
+ * service had a number of replicas belongs to the child that runs it.
+ */
+export function placeOfInstance(
+  state: OrchestratorState,
+  spec: ServiceSpec,
+  { child, place }: InstanceRecord,
+): string | undefined {
+  if (!isForEachPlace(spec)) return undefined;
+  if (place !== undefined) return place;
+  const kind = state.children.get(child ?? '')?.record.kind;
+  const isOnOwnNodes = spec.replicas === 'per-cluster' && kind === 'node';
+  return child === null || isOnOwnNodes ? OWN_NODES : child;
+}
+
+/** Finds the places of services. Remembers the state of each child until its summary changes. */
+export class PlaceFinder {
+  readonly #states = new WeakMap<Summary, Map<string, PlaceState | null>>();
+
+  placesOf(
+    { replicas }: ServiceSpec,
+    demanded: PlacementDemand,
+    children: Iterable<ChildState>,
+    candidateOf: (child: string) => Candidate | undefined,
+  ): Places {
+    const places = new Map<string, PlaceState>();
+    for (const child of children) {
+      const { cordoned, record } = child;
+      if (!mayHaveWork(child)) continue;
+      const candidate = candidateOf(record.name);
+      const found = candidate ? this.#stateOf(candidate, demanded) : 'unknown';
+      if (found === null) continue;
+      const state = found === 'open' && cordoned ? 'closed' : found;
+      const place = replicas === 'per-cluster' && record.kind === 'node' ? OWN_NODES : record.name;
+      const other = places.get(place) ?? state;
+      places.set(place, PLACE_STATES.indexOf(other) < PLACE_STATES.indexOf(state) ? other : state);
+    }
+    return places;
+  }
+
+  #stateOf(candidate: Candidate, { demand, text }: PlacementDemand): PlaceState | null {
+    const known = this.#states.get(candidate.summary) ?? new Map<string, PlaceState | null>();
+    if (!known.has(text)) known.set(text, stateOfPlace(demand, candidate));
+    this.#states.set(candidate.summary, known);
+    return known.get(text) ?? null;
+  }
+}
+
+/** Null: `placement` does not select the child. */
+function stateOfPlace(demand: Demand, candidate: Candidate): PlaceState | null {
+  if (suitsAvailableNode(demand, candidate)) return 'open';
+  if (matchesPlacement(demand, candidate)) return 'closed';
+  const isOtherCluster = demand.cluster !== null && demand.cluster !== candidate.name;
+  return hasUnknownNodes(candidate.summary) && !isOtherCluster ? 'unknown' : null;
+}
+
+/** Creates missing instances, and stops those whose place does not need them. */
+export function matchPlaces(plan: ServicePlan): void {
+  const places = plan.context.placesOf(plan.spec);
+  const covered = new Set<string>();
+  for (const instance of plan.byUsefulness()) {
+    if (plan.isSuccessor(instance) || plan.stopped.has(instance.id)) continue;
+    const place = plan.placeOf(instance) ?? OWN_NODES;
+    if (plan.isBeingReplaced(instance) && places.has(place)) continue; // by another own node
+    if (!places.has(place) || covered.has(place)) {
+      plan.withdraw(instance, 'scaling');
+      plan.dropSuccessorOf(instance);
+    } else covered.add(place);
+  }
+  if (isRecreating(plan)) return;
+  let free = countFreeCopies(plan.context.state, plan.service);
+  const waiting: string[] = [];
+  for (const [place, need] of places) {
+    if (!plan.mayPlaceMore) return;
+    if (need !== 'open' || covered.has(place)) continue;
+    const lost = place === OWN_NODES ? plan.lostWithoutSuccessor() : null;
+    const isNew = lost === null && !isReserved(plan.service, place);
+    if (isNew && free === 0) waiting.push(place);
+    else plan.create(lost, { place });
+    if (isNew && free > 0) free -= 1;
+  }
+  plan.context.waitForQuota(waiting);
+  adjustAllowedCopies(plan, free);
+}
+
+/** Why a service has no place at all. */
+export function explainNoPlace(spec: ServiceSpec): string {
+  const runtime = spec.runtime ?? spec.variants.map(nameOfVariant).join(' or ');
+  const devices = Object.entries(spec.resources.devices ?? {});
+  const needs = [
+    ...devices.map(([kind, count]) => `${count} device ${kind}`),
+    `runtime ${runtime}`,
+  ];
+  return reportedReason(`no node has ${needs.join(' and ')}, and matches its placement`);
+}

@@ -1,0 +1,109 @@
+/**
+ * Protects Compose projects from each other (ADR 0056). Names are shared within a namespace, so two
+ * files that both have a `db` would otherwise overwrite each other's service and data.
+ *
+ * Invariant:
+ *  PJ1. A request of a project changes or deletes only resources of that project, and takes no
+ *       config, secret or retained volume of another one.
+ */
+
+import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
+import { projectOf } from '../../../core/model/spec/project.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { possibleVolumesOf } from '../../../core/model/spec/volume.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { resourcesUsedBy } from './contents.ts';
+
+/** PJ1. Null: the request has no project, or stays within it. */
+export function findProjectConflict(
+  state: OrchestratorState,
+  request: ClientRequest,
+): RequestRefusal | null {
+  const what = describeConflict(state, request);
+  return what === null ? null : { code: 'other_project', what, details: [] };
+}
+
+function describeConflict(state: OrchestratorState, request: ClientRequest): string | null {
+  switch (request.type) {
+    case 'applyService': {
+      const { labels, name, spec } = request;
+      const project = projectOf(labels);
+      if (project === undefined) return null;
+      return (
+        describeOwner(state, 'Service', name, project) ??
+        describeForeignContents(state, spec, project) ??
+        describeForeignVolume(state, name, spec, project)
+      );
+    }
+    case 'applyResource':
+      return describeOwner(state, request.kind, request.name, projectOf(request.labels));
+    case 'deleteService':
+      return describeOwner(state, 'Service', request.name, request.project);
+    case 'deleteResource':
+      return describeOwner(state, request.kind, request.name, request.project);
+    default:
+      return null;
+  }
+}
+
+/** Null: the resource does not exist, or `project` may change it. */
+function describeOwner(
+  state: OrchestratorState,
+  kind: string,
+  name: string,
+  project: string | undefined,
+): string | null {
+  if (project === undefined) return null;
+  const record = kind === 'Service' ? state.services.get(name) : state.resource(kind, name);
+  const owner = record && projectOf(record.labels);
+  if (!record || owner === project) return null;
+  const belongs = owner === undefined ? 'no project' : `project ${owner}`;
+  return `${kind.toLowerCase()} ${name} belongs to ${belongs}, not to project ${project}`;
+}
+
+function describeForeignContents(
+  state: OrchestratorState,
+  spec: ServiceSpec,
+  project: string,
+): string | null {
+  for (const used of resourcesUsedBy(spec)) {
+    const [kind = '', name = ''] = used.split('/');
+    const hasProject = projectOf(state.resource(kind, name)?.labels ?? {}) !== undefined;
+    const conflict = hasProject ? describeOwner(state, kind, name, project) : null;
+    if (conflict !== null) return conflict;
+  }
+  return null;
+}
+
+function describeForeignVolume(
+  state: OrchestratorState,
+  service: string,
+  spec: ServiceSpec,
+  project: string,
+): string | null {
+  const names = possibleVolumesOf(spec);
+  const left = state.volumes.of(service).flatMap(({ leftBy = [] }) => leftBy);
+  const foreign = left.find((one) => one.project !== project && names.includes(one.name));
+  return foreign
+    ? `volume ${service}/${foreign.name} has data of project ${foreign.project}, not of project ${project}`
+    : null;
+}
+
+/** Records whose data the volumes of a deleted service hold. */
+export function retainVolumes(state: OrchestratorState, { key, labels }: ServiceRecord): void {
+  const project = projectOf(labels);
+  if (project === undefined) return;
+  for (const set of state.volumes.of(key)) {
+    const { leftBy = [], names } = set;
+    const own = names.filter((name) => !leftBy.some((one) => one.name === name));
+    set.leftBy = [...leftBy, ...own.map((name) => ({ name, project }))];
+  }
+}
+
+/** The retained volumes that an accepted spec names belong to its service from now on. */
+export function takeVolumes(state: OrchestratorState, service: string, spec: ServiceSpec): void {
+  const names = possibleVolumesOf(spec);
+  for (const set of state.volumes.of(service))
+    set.leftBy &&= set.leftBy.filter(({ name }) => !names.includes(name));
+}

@@ -1,0 +1,317 @@
+/**
+ * The services that have to be reconciled, and their order. reconcile.ts decides what one service
+ * needs. A round ends when it is full, or when the budget of its step is spent. So services may
+ * have to wait for the next one.
+ */
+
+import { must } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { RefusalView } from '../../../core/model/views/views.ts';
+import type { Observations } from '../../../core/orchestrator/children/observations.ts';
+import type { GroupFeatures } from '../../../core/orchestrator/group-features.ts';
+import type { ChangeFeed } from '../../../core/orchestrator/state/change-feed.ts';
+import type { Decision } from '../../../core/orchestrator/state/commands.ts';
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
+import { stateOf } from '../../../core/orchestrator/views/views.ts';
+import { waitingPlacesKey } from '../../../core/quotas/allowed-copies.ts';
+import { isUpdating } from '../../rollouts/core/update-progress.ts';
+import { EXCLUDED_BY_MODULE } from '../../scheduling/core/module-placer.ts';
+import type { ModuleScores } from '../../scheduling/core/module-scores.ts';
+import type { PlacementRequest, PlacementResult, Placer } from '../../scheduling/core/placer.ts';
+import type { UserContext } from '../../self-organising/core/user-context.ts';
+import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.ts';
+import { isForEachPlace } from './places.ts';
+import { reconcileService } from './reconcile.ts';
+
+/**
+ * Each report about an instance leads to a look at all instances of its service. So a large service
+ * that needed no decision pauses, for a time that grows with its size. In an overloaded process,
+ * the look itself can use up that time. So there the pause lasts until the next tick.
+ */
+const LARGE_SERVICE_INSTANCES = 256;
+const PAUSE_MS_PER_INSTANCE = 0.05;
+
+export interface ReconcileQueueComponents {
+  readonly state: OrchestratorState;
+  readonly observations: Observations;
+  readonly feed: ChangeFeed;
+  readonly budget: StepBudget;
+  readonly users: UserContext;
+  readonly features: Pick<GroupFeatures, 'has'>;
+  /** These two change with time. */
+  readonly isParentConnected: boolean;
+  readonly isOverloaded: boolean;
+}
+
+export class ReconcileQueue {
+  readonly #components: ReconcileQueueComponents;
+  readonly #state: OrchestratorState;
+  readonly #observed: Observations;
+  readonly #placer: Placer;
+  readonly #scores: ModuleScores | undefined;
+  readonly #feed: ChangeFeed;
+  /** Services that have to be reconciled. */
+  readonly #dirty = new Set<string>();
+  /** Services that may be in the middle of an update. */
+  readonly #updating = new Set<string>();
+  /** Services with an instance for each place. */
+  readonly #forEachPlace = new Set<string>();
+  /** Services with an instance that has no place. */
+  readonly #waiting = new Set<string>();
+  /** When large services have needed no decision last. */
+  readonly #settledAtMs = new Map<string, number>();
+  /** A child may accept an instance that had no place. These are tried again when time passes. */
+  #hasCapacityFreed = false;
+  /** The reason of each candidate, by instance without a place. */
+  readonly #refusals = new Map<string, readonly RefusalView[]>();
+  readonly #refusalTexts = new WeakMap<readonly RefusalView[], string>();
+
+  constructor(components: ReconcileQueueComponents, placer: Placer) {
+    const { feed, observations, state } = components;
+    this.#components = components;
+    this.#state = state;
+    this.#observed = observations;
+    this.#placer = placer;
+    this.#scores = placer.module?.scores;
+    this.#feed = feed;
+    feed.subscribe({
+      serviceChanged: (key) => {
+        this.#dirty.add(key);
+        this.#updating.add(key);
+      },
+      serviceDue: (key) => this.#dirty.add(key),
+      serviceRemoved: (key) => this.#forget(key),
+      instanceRemoved: (id) => this.#refusals.delete(id),
+      capacityFreed: () => {
+        this.#hasCapacityFreed = true;
+      },
+      observationsReset: () => this.#reset(),
+    });
+  }
+
+  #reset(): void {
+    this.#dirty.clear();
+    this.#updating.clear();
+    this.#forEachPlace.clear();
+    this.#waiting.clear();
+    this.#settledAtMs.clear();
+    this.#refusals.clear();
+    this.#hasCapacityFreed = false;
+  }
+
+  #forget(service: string): void {
+    this.#dirty.delete(service);
+    this.#updating.delete(service);
+    this.#forEachPlace.delete(service);
+    this.#waiting.delete(service);
+    this.#refusals.delete(waitingPlacesKey(service));
+    this.#settledAtMs.delete(service);
+  }
+
+  get refusals(): ReadonlyMap<string, readonly RefusalView[]> {
+    return this.#refusals;
+  }
+
+  get isAnyWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  touchAll(): void {
+    for (const key of this.#state.services.keys()) this.#dirty.add(key);
+  }
+
+  touchWaiting(): void {
+    for (const key of this.#waiting) this.#dirty.add(key);
+  }
+
+  /** Adds the services whose next step depends on the time. */
+  timePassed(nowMs: number): void {
+    if (this.#components.isOverloaded) this.#settledAtMs.clear();
+    for (const instance of this.#state.moving) this.#dirty.add(instance.service);
+    for (const instance of this.#state.instancesAwaitingProof()) this.#dirty.add(instance.service);
+    for (const key of this.#components.users.servicesWithNeeds) this.#dirty.add(key);
+    for (const key of this.#updating) {
+      const service = this.#state.services.get(key);
+      if (service && isUpdating(this.#state, service)) this.#dirty.add(key);
+      else this.#updating.delete(key);
+    }
+    if (this.#hasCapacityFreed || this.#observed.refusalsExpired(nowMs)) {
+      this.touchWaiting();
+      // A child may have become suitable, or unsuitable.
+      for (const key of this.#forEachPlace) this.#dirty.add(key);
+    }
+    this.#hasCapacityFreed = false;
+  }
+
+  /** `unseenLostAfterMs`: how long a child may stay away that has not connected yet. */
+  next(nowMs: number, unseenLostAfterMs: number): Decision[] {
+    const isIdle = this.#dirty.size === 0 && !this.#scores?.due.length;
+    if (isIdle || this.#state.epoch === '') return [];
+    const { budget } = this.#components;
+    let number = this.#state.nextNumber;
+    this.#placer.beginRound(nowMs);
+    this.#placer.addPartners(this.#dirty);
+    const decisions: Decision[] = [];
+    const viewed = {
+      state: this.#state,
+      observations: this.#observed,
+      nowMs,
+      refusals: this.#refusals,
+    };
+    for (const key of this.#turns()) {
+      const placementBudget = limits.decisionsPerRound - decisions.length;
+      if (placementBudget <= 0) break; // the others follow when this round is committed
+      const service = this.#state.services.get(key);
+      if (!service) {
+        this.#dirty.delete(key);
+        continue;
+      }
+      if (this.#isPausing(key, nowMs)) continue;
+      if (budget.isSpent) {
+        budget.continueLater();
+        break;
+      }
+      budget.spend(this.#state.countOf(key));
+      this.#waiting.delete(key);
+      if (isForEachPlace(must(service.specs.get(service.generation), 'present spec')))
+        this.#forEachPlace.add(key);
+      else this.#forEachPlace.delete(key);
+      const steps = reconcileService(service, {
+        state: this.#state,
+        observations: this.#observed,
+        nowMs,
+        unseenLostAfterMs,
+        nextNumber: () => number++,
+        findPlace: (spec, request) => this.#findPlace(key, spec, request),
+        tryPlace: (spec, request) => {
+          const found = this.#placer.findPlace(spec, request);
+          return found.ok ? found.value : null;
+        },
+        users: this.#components.users,
+        isParentConnected: this.#components.isParentConnected,
+        hasFeature: (feature) => this.#components.features.has(feature),
+        tryPlaceOf: (...pair) => this.#tryPlaceOf(...pair),
+        isAwaitingScores: () => this.#isAwaitingScores(key),
+        placesOf: (spec) => this.#placer.placesOf(spec),
+        waitForQuota: (places) => this.#waitForQuota(key, places),
+        problemOf: (instance) => stateOf(instance, viewed).reason,
+        placementBudget,
+      });
+      for (const step of steps) decisions.push(step);
+      if (this.#placer.isPreparing) break;
+      if (steps.length < placementBudget) this.#dirty.delete(key);
+      if (steps.length === 0 && this.#isLarge(key)) this.#settledAtMs.set(key, nowMs);
+    }
+    return decisions;
+  }
+
+  /** All children report at about the same time on a service with an instance for each place. */
+  #isLarge(key: string): boolean {
+    const count = this.#state.countOf(key);
+    return this.#forEachPlace.has(key)
+      ? count > limits.smallClusterNodes
+      : count >= LARGE_SERVICE_INSTANCES;
+  }
+
+  #isPausing(key: string, nowMs: number): boolean {
+    if (this.#components.isOverloaded) return this.#settledAtMs.has(key);
+    const agoMs = nowMs - (this.#settledAtMs.get(key) ?? Number.NEGATIVE_INFINITY);
+    return agoMs >= 0 && agoMs < PAUSE_MS_PER_INSTANCE * this.#state.countOf(key);
+  }
+
+  #isAwaitingScores(key: string): boolean {
+    return this.#placer.isPreparing || (this.#scores?.isWaiting(key) ?? false);
+  }
+
+  /** Runs a trial round. Services stay in the queue only if there is something to decide. */
+  isAnyDue(nowMs: number, unseenLostAfterMs: number): boolean {
+    const touched = [...this.#dirty, ...(this.#scores?.due ?? [])];
+    if (this.next(nowMs, unseenLostAfterMs).length === 0) return false;
+    for (const key of touched) this.#dirty.add(key);
+    return true;
+  }
+
+  /**
+   * Services that have waited for the policy module come first, then those that lack few instances.
+   * The large ones follow, the smallest shortfall first. Each is completed before the next, so that
+   * its cached ranking is used again.
+   */
+  *#turns(): Iterable<string> {
+    for (const key of this.#scores?.turns() ?? []) {
+      this.#dirty.add(key); // it stays there only if the round is full
+      yield key;
+    }
+    const large: { readonly key: string; readonly missing: number }[] = [];
+    for (const key of this.#dirty) {
+      const missing = this.#state.missingOf(key);
+      if (missing < limits.decisionsPerRound) yield key;
+      else large.push({ key, missing });
+    }
+    for (const { key } of large.sort((a, b) => a.missing - b.missing)) yield key;
+  }
+
+  #findPlace(
+    service: string,
+    spec: ServiceSpec,
+    request: PlacementRequest,
+  ): PlacementResult | null {
+    const found = this.#placer.findPlace(spec, request);
+    if (found.ok) {
+      this.#refusals.delete(request.instance);
+      return found.value;
+    }
+    if (!this.#isAwaitingScores(service)) this.#wait(service, request.instance, found.error);
+    return null;
+  }
+
+  #wait(service: string, instance: string, refusals: readonly RefusalView[]): void {
+    this.#waiting.add(service);
+    if (this.#sameRefusals(refusals, this.#refusals.get(instance))) return;
+    this.#refusals.set(instance, refusals);
+    this.#feed.refusalsChanged(service, instance);
+  }
+
+  #waitForQuota(service: string, places: readonly string[]): void {
+    const key = waitingPlacesKey(service);
+    const refusals = places.map((child) => ({ child, kind: 'quota', detail: '' }));
+    if (this.#sameRefusals(refusals, this.#refusals.get(key) ?? [])) return;
+    this.#refusals.set(key, refusals);
+    this.#feed.refusalsChanged(service);
+  }
+
+  #tryPlaceOf(successor: InstanceRecord, old: InstanceRecord, isOnlyPlace: boolean) {
+    // Stopping the old instance does not help if the policy module excludes its child.
+    const isExcluded = this.#refusals
+      .get(successor.id)
+      ?.some(({ child, detail }) => child === old.child && detail === EXCLUDED_BY_MODULE);
+    if (isExcluded || old.child === null) return { fits: false };
+    const found = this.#placer.findPlaceOf(successor, old);
+    if (found.ok && successor.isStaging) this.#refusals.delete(successor.id);
+    if (found.ok) return { fits: true, facts: found.value };
+    const what = `its ${describeVolumes(this.#state.specOf(old))}`;
+    if (isOnlyPlace)
+      this.#wait(
+        successor.service,
+        successor.id,
+        refusalsOfKeepers([old.child], found.error, what),
+      );
+    return { fits: false };
+  }
+
+  /**
+   * Many instances share one list of reasons with an item for each child, so its text is cached.
+   */
+  #sameRefusals(a: readonly RefusalView[], b: readonly RefusalView[] | undefined): boolean {
+    if (a === b || b === undefined) return a === b;
+    return a.length === b.length && this.#textOf(a) === this.#textOf(b);
+  }
+
+  #textOf(refusals: readonly RefusalView[]): string {
+    const text = this.#refusalTexts.get(refusals) ?? JSON.stringify(refusals);
+    this.#refusalTexts.set(refusals, text);
+    return text;
+  }
+}

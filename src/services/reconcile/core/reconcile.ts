@@ -1,0 +1,300 @@
+/**
+ * Compares the desired state of one service with what children report, and decides the next steps,
+ * like Nomad's reconciler. It does not change the replicated state. It notes refusals, and reserves
+ * places for this round. update-progress.ts has the steps of an update.
+ *
+ * Every replacement has the same form. A successor is created that `replaces` an instance, and once
+ * the successor is ready, the old instance is stopped (edgeIO section 3.1.7, MIGRATE).
+ *
+ * Invariants:
+ *  R1. A ready instance is not stopped before its successor is ready. The exceptions are: updates
+ *      with `order: stop-first` or `strategy: recreate`, scaling down, deletion, an update without
+ *      an order whose successor only fits where the old instance is, and an instance that returns
+ *      after it was replaced (R4). In those updates the successor is staged first (R11).
+ *  R2. An instance has at most one successor.
+ *  R3. Deciding again on the result of all decisions decides nothing.
+ *  R4. When an instance returns after it was replaced, it stops if its successor is ready or has
+ *      its guest. Otherwise the successor stops.
+ *  R5. A full round ends. The remaining decisions are made in the next round, on what is true then.
+ *  R6. No instance replaces a ready one before some instance of its version has been ready for
+ *      `update.provenAfter`.
+ *  R7. A replaced instance loses its address first. Its node stops it a few seconds later.
+ *  R8. An instance that runs the program of the present version is not replaced, whatever version
+ *      it was started for, unless the user has asked for a restart.
+ *  R9. While there are volumes that no instance has, a new instance gets those that were in use
+ *      last. If necessary, it waits for their node.
+ */
+
+import { must } from '../../../core/base/assert.ts';
+import { hasState } from '../../../core/model/spec/volume.ts';
+import { isSilent, lostAfterMs } from '../../../core/orchestrator/children/failure-detection.ts';
+import { outageGraceMs } from '../../../core/orchestrator/children/outages.ts';
+import type { Decision } from '../../../core/orchestrator/state/commands.ts';
+import {
+  assignedVersion,
+  type InstanceRecord,
+  isOverdue,
+  type RequestedMove,
+  type ServiceRecord,
+} from '../../../core/orchestrator/state/records.ts';
+import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
+import { advanceStaging, placeInstance } from '../../rollouts/core/staging.ts';
+import {
+  adoptSameProgram,
+  failureOf,
+  finishReplacements,
+  isRecreating,
+  judgeVersion,
+  refusePlacelessVersion,
+  updateOutdated,
+} from '../../rollouts/core/update-progress.ts';
+import { organiseForUsers } from '../../self-organising/core/self-organisation.ts';
+import { hasVolumes, isStateful, unusedVolumes } from '../../volumes/core/volumes.ts';
+import { isForEachPlace, matchPlaces, OWN_NODES } from './places.ts';
+import { type ReconcileContext, ServicePlan } from './service-plan.ts';
+
+export function reconcileService(service: ServiceRecord, context: ReconcileContext): Decision[] {
+  const plan = new ServicePlan(service, context);
+  forgetStopped(plan);
+  endWaiting(plan);
+  if (service.deleting) {
+    for (const instance of plan.kept) {
+      if (plan.isFull) break;
+      if (service.isWithdrawn) plan.withdraw(instance, service.isUnused ? 'idle' : 'migrating');
+      else plan.stop(instance, 'deleting');
+    }
+    return plan.decisions;
+  }
+  markLost(plan);
+  unplaceRefused(plan);
+  keepUsedVolumes(plan);
+  // A version that fails changes what every instance should be, so all else waits for that.
+  if (judgeVersion(plan) || refusePlacelessVersion(plan)) return plan.decisions;
+  adoptSameProgram(plan);
+  advanceLiveMoves(plan);
+  dropSuccessorsWithoutData(plan);
+  finishReplacements(plan);
+  forgetTargets(plan);
+  beginMoves(plan);
+  if (isForEachPlace(plan.spec)) matchPlaces(plan);
+  else matchCount(plan);
+  updateOutdated(plan);
+  advanceStaging(plan);
+  placeWaiting(plan);
+  organiseForUsers(plan);
+  return plan.decisions;
+}
+
+function forgetStopped(plan: ServicePlan): void {
+  const { context, decisions, service } = plan;
+  for (const instance of context.state.instancesOf(service.key)) {
+    if (plan.isFull) return;
+    if (instance.leaving !== null && context.observations.isGone(instance))
+      decisions.push({ do: 'forget', instance: instance.id });
+  }
+}
+
+/**
+ * An instance that waits for its last user ends now if its service or its node has to, or if it
+ * runs an earlier program.
+ */
+function endWaiting(plan: ServicePlan): void {
+  const { service } = plan;
+  for (const instance of plan.waitingForUsers) {
+    if (service.deleting && !service.isUnused) plan.stop(instance, 'deleting');
+    else if (plan.isDraining(instance)) plan.stop(instance, 'migrating');
+    else if (!plan.hasPresentVersion(instance)) plan.stop(instance, 'updating');
+  }
+}
+
+function markLost(plan: ServicePlan): void {
+  const { observations, nowMs, state, unseenLostAfterMs } = plan.context;
+  for (const instance of plan.kept) {
+    if (instance.child === null) continue;
+    const link = observations.children.get(instance.child);
+    if (!link) continue;
+    // Between two heartbeats a child is not silent, even if the service has a very short
+    // `lostAfter`.
+    const heard = link.session !== null && !isSilent(link, nowMs);
+    if (heard && !instance.lost) continue;
+    const kind = must(state.children.get(instance.child), 'child').record.kind;
+    const spec = state.specOf(instance);
+    const lostMs = spec.disconnect.lostAfter ?? lostAfterMs(kind, link) + outageGraceMs(link, spec);
+    const patienceMs = link.hasConnected ? lostMs : Math.max(lostMs, unseenLostAfterMs);
+    const silent = !heard && nowMs - link.lastHeardMs > patienceMs;
+    if (silent && !instance.lost && nowMs >= link.restartEndsMs) {
+      plan.decisions.push({ do: 'lose', instance: instance.id });
+      plan.lost.add(instance.id);
+    }
+    if (instance.lost && !silent && link.session !== null) regainReturned(plan, instance);
+  }
+  // The instance that it was to replace still counts, so it needs another successor.
+  for (const [oldId, successor] of plan.successors) {
+    const old = plan.find(oldId);
+    const isNeeded = old && (plan.isHere(old) || successor.isStaging);
+    if (old && isNeeded && plan.lost.has(successor.id)) plan.dropSuccessorOf(old);
+  }
+}
+
+/** R4. */
+function regainReturned(plan: ServicePlan, instance: InstanceRecord): void {
+  const successor = plan.successors.get(instance.id);
+  // After a live migration, only the successor has the guest.
+  if (successor && (plan.isReady(successor) || instance.move?.live === 'switched')) {
+    plan.stop(instance, 'replaced');
+    return;
+  }
+  plan.decisions.push({ do: 'regain', instance: instance.id });
+  plan.lost.delete(instance.id);
+  plan.dropSuccessorOf(instance);
+}
+
+function unplaceRefused(plan: ServicePlan): void {
+  const { observations, nowMs } = plan.context;
+  for (const instance of plan.kept) {
+    if (instance.child === null || !plan.isHere(instance)) continue;
+    const report = observations.reportOf(instance);
+    if (report?.state !== 'REFUSED') continue;
+    // With a newer assignment, the child has been asked again.
+    const { version = 0 } = observations.children.get(instance.child) ?? {};
+    if (version < assignedVersion(instance)) continue;
+    observations.refused(instance, instance.child, report.reason, nowMs);
+    plan.decisions.push({ do: 'unplace', instance: instance.id });
+    plan.unplaced.add(instance.id);
+  }
+}
+
+function keepUsedVolumes(plan: ServicePlan): void {
+  const { observations, state } = plan.context;
+  const { key, specs } = plan.service;
+  if (![...specs.values()].some((spec) => isStateful(state, key, spec))) return;
+  for (const instance of plan.kept) {
+    if (unusedVolumes(state, instance).length === 0) continue;
+    if (observations.reportOf(instance)?.state === 'RUNNING')
+      plan.decisions.push({ do: 'keepVolumes', instance: instance.id });
+  }
+}
+
+/**
+ * A successor may have started beside the old instance before a node reported the `VOLUME`s of the
+ * image. It has empty ones, so it stops. The old instance is replaced only after that, because the
+ * next instance gets the data that was released last.
+ */
+function dropSuccessorsWithoutData(plan: ServicePlan): void {
+  if (hasState(plan.spec) || !plan.isStateful) return;
+  const { state } = plan.context;
+  for (const instance of state.instancesOf(plan.service.key)) {
+    const old = plan.find(instance.replaces ?? '');
+    if (!old || instance.isStaging || !plan.isHere(old) || !hasVolumes(state, old)) continue;
+    if (instance.leaving === null) {
+      plan.stop(instance, 'surplus');
+      plan.successors.delete(old.id);
+    }
+    if (plan.mayReport(instance)) plan.replacedNow.add(old.id);
+  }
+}
+
+/**
+ * The assignment of a cluster names the node to which the user has moved an instance. After the
+ * move, this would keep the cluster from draining the node, and from replacing the instance.
+ */
+function forgetTargets(plan: ServicePlan): void {
+  const { state, hasFeature } = plan.context;
+  for (const { child, id, replaces, target } of plan.kept) {
+    if (!target?.node || plan.find(replaces ?? '')) continue;
+    if (state.children.get(child ?? '')?.record.kind === 'cluster' && hasFeature('runtimes'))
+      plan.decisions.push({ do: 'forgetTarget', instance: id });
+  }
+}
+
+function beginMoves(plan: ServicePlan): void {
+  const { generation } = plan.service;
+  for (const instance of plan.kept) {
+    if (!plan.isHere(instance) || instance.move?.live) continue;
+    const successor = plan.successors.get(instance.id);
+    const givesUp = instance.move !== null && hasMoveFailed(plan, instance.move, successor);
+    const move = givesUp ? null : instance.move;
+    if (givesUp) plan.decisions.push({ do: 'giveUpMove', instance: instance.id });
+    const moves = (move !== null || plan.isDraining(instance)) && canMove(plan, instance);
+    if (moves && !successor && plan.mayPlaceMore)
+      plan.create(instance, { target: move?.target ?? null, avoid: instance.child });
+    // The move was given up, or the node is no longer drained. A successor that was created for it
+    // and is not ready yet is not needed. An update creates a successor of its own, for any place.
+    const updates =
+      instance.generation !== generation && successor?.target === null && successor.avoid === null;
+    if (!moves && !updates && successor && !plan.isReady(successor)) plan.dropSuccessorOf(instance);
+  }
+}
+
+/** An instance that is bound to one child cannot move; matchPlaces ends it. */
+function canMove(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const hasOwnPlace = (plan.placeOf(instance) ?? OWN_NODES) !== OWN_NODES;
+  return instance.child !== null && !hasOwnPlace && !plan.isBound(instance);
+}
+
+/** Whether no place was found in time, or the successor fails where it was placed. */
+function hasMoveFailed(
+  plan: ServicePlan,
+  move: RequestedMove,
+  successor: InstanceRecord | undefined,
+): boolean {
+  if (successor && successor.child !== null) return failureOf(plan, successor) !== null;
+  return isOverdue(move, plan.context.nowMs);
+}
+
+function matchCount(plan: ServicePlan): void {
+  const wanted = plan.service.replicas;
+  const counted = plan.kept.filter((instance) => doesCount(plan, instance));
+  const have = counted.length;
+  if (have < wanted && isRecreating(plan)) return;
+  makeRoom(plan, wanted);
+  for (
+    let missing = wanted - have - stillStopping(plan);
+    missing > 0 && plan.mayPlaceMore;
+    missing--
+  )
+    plan.create(plan.lostWithoutSuccessor(), { addition: plan.service.awaited });
+  if (have <= wanted) return;
+  const countedSet = new Set(counted);
+  const surplus = plan
+    .byUsefulness()
+    .filter((one) => countedSet.has(one))
+    .slice(wanted);
+  for (const instance of surplus) {
+    if (plan.isFull) return;
+    plan.withdraw(instance, 'scaling');
+    const successor = plan.successors.get(instance.id);
+    if (successor) plan.stop(successor, 'surplus');
+  }
+}
+
+/** An instance that waits for its last user must not lead to more than `max` (N1). */
+function makeRoom(plan: ServicePlan, wanted: number): void {
+  const { max = Number.POSITIVE_INFINITY } = plan.spec.selfOrganising ?? {};
+  while (wanted + plan.waitingForUsers.length > max) if (!plan.endWaiting('surplus')) return;
+}
+
+/** If the old instance stops first, a new instance waits until the old one is gone. */
+function stillStopping(plan: ServicePlan): number {
+  if (!plan.isStopFirst) return 0;
+  const all = plan.context.state.instancesOf(plan.service.key);
+  return all.filter((one) => one.leaving === 'updating' && plan.mayReport(one)).length;
+}
+
+/**
+ * Of an instance and its successor one counts: the old one, until it is stopped, or lost and
+ * replaced.
+ */
+function doesCount(plan: ServicePlan, instance: InstanceRecord): boolean {
+  if (plan.stopped.has(instance.id)) return false;
+  return !plan.isBeingReplaced(instance) && !plan.isSuccessor(instance);
+}
+
+function placeWaiting(plan: ServicePlan): void {
+  for (const instance of plan.kept) {
+    const { child, id } = instance;
+    if (child !== null || plan.stopped.has(id) || plan.unplaced.has(id)) continue;
+    if (!plan.mayPlaceMore) return;
+    placeInstance(plan, instance);
+  }
+}

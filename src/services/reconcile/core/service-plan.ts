@@ -1,0 +1,403 @@
+/**
+ * The decisions about one service in one round, as reconcile.ts makes them: what was decided so
+ * far, and what the instances will be if all of it is committed.
+ */
+import { must } from '../../../core/base/assert.ts';
+import { idPrefixOf } from '../../../core/base/namespaces.ts';
+import type { Feature } from '../../../core/model/features.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { PlacementFacts } from '../../../core/model/views/decisions.ts';
+import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
+import type { Observations } from '../../../core/orchestrator/children/observations.ts';
+import type { Decision } from '../../../core/orchestrator/state/commands.ts';
+import type {
+  Addition,
+  InstanceRecord,
+  MigrationTarget,
+  ServiceRecord,
+  StopReason,
+} from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { canProgress } from '../../rollouts/core/availability.ts';
+import { versionOf } from '../../rollouts/core/versions.ts';
+import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
+import { positionOfInstance } from '../../self-organising/core/destinations.ts';
+import type { UserContext } from '../../self-organising/core/user-context.ts';
+import { isBoundToData } from '../../volumes/core/shared-folders.ts';
+import { isStateful } from '../../volumes/core/volumes.ts';
+import { OWN_NODES, type Places, placeOfInstance } from './places.ts';
+
+export interface ReconcileContext {
+  readonly state: OrchestratorState;
+  readonly observations: Observations;
+  readonly nowMs: number;
+  /** How long a child may stay away that has not connected yet. */
+  readonly unseenLostAfterMs: number;
+  /** Null if there is no place. The queue keeps the reasons. */
+  readonly findPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
+  /** The same, but nothing waits for the place. */
+  readonly tryPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
+  /** Whether the service gets no place yet: the policy module or a ranking has to score. */
+  readonly isAwaitingScores: () => boolean;
+  /**
+   * Whether the successor fits on the child of `old` once `old` has stopped. With `isOnlyPlace`,
+   * the queue keeps the reason why it does not.
+   */
+  readonly tryPlaceOf: (
+    successor: InstanceRecord,
+    old: InstanceRecord,
+    isOnlyPlace: boolean,
+  ) => { readonly fits: boolean; readonly facts?: PlacementFacts | undefined };
+  /** Why the instance is not ready, for a person to read. */
+  readonly problemOf: (instance: InstanceRecord) => string;
+  /** Where a service needs an instance that has one for each place. */
+  readonly placesOf: (spec: ServiceSpec) => Places;
+  /** These places get no instance until a quota has room. */
+  readonly waitForQuota: (places: readonly string[]) => void;
+  /** For self-organising services. */
+  readonly users: UserContext;
+  readonly isParentConnected: boolean;
+  /** Whether all replicas have the feature, and so can apply its decisions. */
+  readonly hasFeature: (feature: Feature) => boolean;
+  /** Returns each number once in a round. */
+  readonly nextNumber: () => number;
+  /** After this many decisions, no further place is searched for in this round (R5). */
+  readonly placementBudget: number;
+}
+
+interface NewInstance {
+  readonly target?: MigrationTarget | null;
+  /** The child that the replaced instance leaves. */
+  readonly avoid?: string | null;
+  readonly place?: string | undefined;
+  /** Default: that of the replaced instance. */
+  readonly addition?: Addition | undefined;
+  /** Default: that of the replaced instance while a canary waits, otherwise the present one. */
+  readonly generation?: number;
+  readonly isLive?: true;
+}
+
+/** Decided while the instance serves clients: it loses its address first. */
+const WITHDRAWING: readonly StopReason[] = ['updating', 'migrating', 'scaling', 'surplus', 'idle'];
+
+export class ServicePlan {
+  readonly decisions: Decision[] = [];
+  readonly service: ServiceRecord;
+  readonly context: ReconcileContext;
+  readonly spec: ServiceSpec;
+  /**
+   * Instances that should run at the beginning of the round. `stopped` has those stopped since.
+   */
+  readonly kept: readonly InstanceRecord[];
+  readonly lost = new Set<string>();
+  readonly unplaced = new Set<string>();
+  readonly stopped = new Set<string>();
+  readonly adopted = new Set<string>();
+  /** By the instance that they replace. */
+  readonly successors = new Map<string, InstanceRecord>();
+  /** Instances that get a successor in this round (R2). */
+  readonly replacedNow = new Set<string>();
+  /** Whether an instance of each generation has been ready for long enough (R6). */
+  readonly #provenGenerations = new Map<number, boolean>();
+  created = 0;
+
+  constructor(service: ServiceRecord, context: ReconcileContext) {
+    this.service = service;
+    this.context = context;
+    this.spec = must(service.specs.get(service.generation), 'present spec');
+    this.kept = context.state
+      .instancesOf(service.key)
+      .filter((instance) => instance.leaving === null);
+    for (const instance of this.kept) {
+      if (instance.lost) this.lost.add(instance.id);
+      if (instance.replaces !== null && this.find(instance.replaces))
+        this.successors.set(instance.replaces, instance);
+    }
+  }
+
+  /** An instance of this service that should run. */
+  find(id: string): InstanceRecord | undefined {
+    const found = this.context.state.instances.get(id);
+    return found?.service === this.service.key && found.leaving === null ? found : undefined;
+  }
+
+  /** Whether its child can still report on it, so that it makes sense to wait for the report. */
+  mayReport({ child, lost }: InstanceRecord): boolean {
+    return child !== null && !lost && this.context.observations.hasSession(child);
+  }
+
+  /** Whether it is neither stopped nor lost. */
+  isHere({ id }: InstanceRecord): boolean {
+    return !this.stopped.has(id) && !this.lost.has(id);
+  }
+
+  /** Whether an update waits for it. */
+  isUpdatable(instance: InstanceRecord): boolean {
+    return (
+      this.isHere(instance) && canProgress(this.context, instance, this.hasPresentVersion(instance))
+    );
+  }
+
+  placeOf(instance: InstanceRecord): string | undefined {
+    return placeOfInstance(this.context.state, this.spec, instance);
+  }
+
+  /** Whether it cannot move, because its data is on its child. */
+  isBound(instance: InstanceRecord): boolean {
+    return isBoundToData(this.context.state, instance);
+  }
+
+  /** Whether the instances of the current version keep data on their nodes. */
+  get isStateful(): boolean {
+    return isStateful(this.context.state, this.service.key, this.spec);
+  }
+
+  /** Whether the old instance of an update ends before the new one starts. */
+  get isStopFirst(): boolean {
+    const { order, strategy } = this.spec.update;
+    // A canary starts beside the old instances, unless it needs their data.
+    const isOrdered = order === 'stop-first' && !this.isCanaryWaiting;
+    return isOrdered || strategy === 'recreate' || this.isStateful;
+  }
+
+  /** Whether the update waits for the user after its first new instance. */
+  get isCanaryWaiting(): boolean {
+    const { generation, promoted } = this.service;
+    return this.spec.update.strategy === 'canary' && promoted !== generation;
+  }
+
+  isReady(instance: InstanceRecord): boolean {
+    return !this.lost.has(instance.id) && this.context.observations.isReady(instance);
+  }
+
+  /** Whether it has the present version, or will have it after this round. */
+  hasPresentVersion({ id, generation }: InstanceRecord): boolean {
+    return generation === this.service.generation || this.adopted.has(id);
+  }
+
+  /** R6. */
+  isProven(instance: InstanceRecord): boolean {
+    if (!this.isReady(instance)) return false;
+    const { generation } = instance;
+    const known = this.#provenGenerations.get(generation);
+    if (known !== undefined) return known;
+    if (versionOf(this.service, generation)?.outcome === 'worked') return true;
+    const { nowMs, observations, state } = this.context;
+    const { provenAfter } = state.specOf(instance).update;
+    const isProven = this.kept.some(
+      (other) =>
+        other.generation === generation && observations.isProven(other, provenAfter, nowMs),
+    );
+    this.#provenGenerations.set(generation, isProven);
+    return isProven;
+  }
+
+  /** Whether it is replaced when it is lost. */
+  isReplaceable(instance: InstanceRecord): boolean {
+    return this.context.state.specOf(instance).disconnect.replace && !this.isBound(instance);
+  }
+
+  /** Whether the instance that it replaces still counts, so that the instance itself does not. */
+  isSuccessor({ replaces }: InstanceRecord): boolean {
+    const old = this.find(replaces ?? '');
+    return old !== undefined && !this.stopped.has(old.id) && !this.isBeingReplaced(old);
+  }
+
+  /** Whether it is lost, and another child may take over. */
+  isBeingReplaced(instance: InstanceRecord): boolean {
+    if (!this.lost.has(instance.id) || !this.isReplaceable(instance)) return false;
+    return (this.placeOf(instance) ?? OWN_NODES) === OWN_NODES;
+  }
+
+  lostWithoutSuccessor(): InstanceRecord | null {
+    if (this.lost.size === 0) return null;
+    const found = this.kept.find(
+      (instance) =>
+        this.lost.has(instance.id) &&
+        !this.successors.has(instance.id) &&
+        !this.replacedNow.has(instance.id) &&
+        this.isReplaceable(instance),
+    );
+    return found ?? null;
+  }
+
+  /**
+   * Instances in the order in which they are kept: first those that are ready, then those with the
+   * present version, then the oldest.
+   */
+  byUsefulness(): InstanceRecord[] {
+    const rank = (instance: InstanceRecord) =>
+      (instance.child === null ? 0 : this.isReady(instance) ? 2 : 1) * 2 +
+      (this.hasPresentVersion(instance) ? 1 : 0);
+    return this.kept.toSorted(
+      (a, b) => rank(b) - rank(a) || a.createdAtMs - b.createdAtMs || (a.id < b.id ? -1 : 1),
+    );
+  }
+
+  /** Instances that end for lack of users, but may have got some meanwhile. */
+  get waitingForUsers(): readonly InstanceRecord[] {
+    return this.context.state
+      .instancesOf(this.service.key)
+      .filter(({ id, leaving }) => leaving === 'idle' && !this.stopped.has(id));
+  }
+
+  /** An instance that waits for its last user ends now. Returns false if there is none. */
+  endWaiting(leaving: StopReason): boolean {
+    const [first] = this.waitingForUsers;
+    if (!first) return false;
+    this.stop(first, leaving);
+    return true;
+  }
+
+  isDraining({ child }: InstanceRecord): boolean {
+    const member = this.context.state.children.get(child ?? '');
+    return member !== undefined && !mayHaveWork(member);
+  }
+
+  /** R5. */
+  get isFull(): boolean {
+    return this.decisions.length >= this.context.placementBudget;
+  }
+
+  get mayPlaceMore(): boolean {
+    return !this.isFull && !this.context.isAwaitingScores();
+  }
+
+  create(
+    replaces: InstanceRecord | null,
+    {
+      target = null,
+      avoid = null,
+      addition = this.#additionFor(replaces),
+      generation = this.#generationFor(replaces),
+      place = replaces ? this.placeOf(replaces) : undefined,
+      isLive,
+    }: NewInstance = {},
+  ): void {
+    const { key, specs } = this.service;
+    const { id, number } = this.#nextInstance();
+    // The target may be another node of the cluster that has the instance now.
+    const effectiveAvoid =
+      target !== null && (target.cluster !== null || target.node !== null) ? null : avoid;
+    const request = {
+      service: key,
+      instance: id,
+      replaces: replaces?.id ?? null,
+      target,
+      avoid: effectiveAvoid,
+      place,
+      addition,
+    };
+    const isUpdate =
+      replaces !== null && this.isHere(replaces) && replaces.generation !== generation;
+    const isStaging = this.service.isStaging || (isUpdate && this.isStopFirst) || undefined;
+    // The next round places a staging instance, perhaps in the place of the old one.
+    const spec = must(specs.get(generation), 'spec');
+    const found = isStaging ? null : this.context.findPlace(spec, request);
+    if (!found && this.context.isAwaitingScores()) return;
+    const numbers = { number, generation, replaces: replaces?.id ?? null };
+    this.#decideCreation(request, found, numbers, { isLive, isStaging });
+    if (replaces) this.replacedNow.add(replaces.id);
+    this.created += 1;
+  }
+
+  /** One more instance where it helps. Returns false if there is no such place. */
+  add(addition: Addition, avoid: string | null): boolean {
+    const { key, specs } = this.service;
+    const generation = this.#generationFor(null);
+    const { id, number } = this.#nextInstance();
+    const request = { service: key, instance: id, target: null, avoid, addition };
+    const found = this.context.tryPlace(must(specs.get(generation), 'spec'), request);
+    if (!found) return this.context.isAwaitingScores();
+    this.#decideCreation(request, found, { number, generation, replaces: null });
+    return true;
+  }
+
+  #decideCreation(
+    request: PlacementRequest,
+    found: PlacementResult | null,
+    numbers: Pick<Extract<Decision, { do: 'create' }>, 'number' | 'generation' | 'replaces'>,
+    { isLive, isStaging }: Pick<Extract<Decision, { do: 'create' }>, 'isLive' | 'isStaging'> = {},
+  ): void {
+    const { addition, avoid, instance: id, place, service, target } = request;
+    const { child = null, facts: seen } = found ?? {};
+    const { generation, number, replaces } = numbers;
+    this.decisions.push({
+      do: 'create',
+      id,
+      number,
+      service,
+      generation,
+      replaces,
+      target,
+      avoid,
+      place,
+      addition,
+      isLive,
+      isStaging,
+      child,
+      seen,
+    });
+  }
+
+  /** A successor stays near the users of the instance that it replaces. */
+  #additionFor(replaces: InstanceRecord | null): Addition | undefined {
+    if (!replaces || !this.spec.selfOrganising) return undefined;
+    const near = positionOfInstance(replaces, this.context.observations);
+    const { addition = { cause: 'demand', withinKm: null } } = replaces;
+    return near ? { ...addition, near, withinKm: null } : replaces.addition;
+  }
+
+  #nextInstance(): { readonly id: string; readonly number: number } {
+    const { key } = this.service;
+    const number = this.context.nextNumber();
+    const prefix = key.startsWith('parent:')
+      ? `${key.slice('parent:'.length)}.`
+      : `${idPrefixOf(key)}-`;
+    return { id: `${prefix}${number}`, number };
+  }
+
+  /** Before a canary is promoted, only the canary itself has the new version. */
+  #generationFor(replaces: InstanceRecord | null): number {
+    const { generation } = this.service;
+    if (!this.isCanaryWaiting) return generation;
+    const old = replaces ?? this.kept.find((one) => !this.hasPresentVersion(one));
+    return old?.generation ?? generation;
+  }
+
+  /** R8. */
+  adopt({ id }: InstanceRecord): void {
+    this.adopted.add(id);
+    this.decisions.push({ do: 'adopt', instance: id, generation: this.service.generation });
+  }
+
+  /** The node stops the instance at once. */
+  stop(instance: InstanceRecord, leaving: StopReason): void {
+    if (this.stopped.has(instance.id)) return;
+    this.stopped.add(instance.id);
+    this.decisions.push({ do: 'stop', instance: instance.id, leaving });
+  }
+
+  /** R7: an instance that may have clients is stopped a little later. */
+  withdraw(instance: InstanceRecord, leaving: StopReason): void {
+    if (this.stopped.has(instance.id)) return;
+    const hasClients =
+      WITHDRAWING.includes(leaving) &&
+      this.context.state.specOf(instance).ports.length > 0 &&
+      this.isReady(instance);
+    if (!hasClients) {
+      this.stop(instance, leaving);
+      return;
+    }
+    this.stopped.add(instance.id);
+    this.decisions.push({ do: 'stop', instance: instance.id, leaving, isWithdrawn: true });
+  }
+
+  /** The successor is not needed: its predecessor stays. */
+  dropSuccessorOf({ id }: InstanceRecord): void {
+    const successor = this.successors.get(id);
+    if (!successor) return;
+    this.withdraw(successor, 'surplus');
+    this.successors.delete(id);
+  }
+}

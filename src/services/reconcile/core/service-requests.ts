@@ -1,0 +1,288 @@
+/** Requests for services and their instances. */
+
+import { must } from '../../../core/base/assert.ts';
+import { isEqual } from '../../../core/base/equal.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { ok } from '../../../core/base/result.ts';
+import { CANCELLED } from '../../../core/model/messages/live-migration.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { describeStateKind, hasState } from '../../../core/model/spec/volume.ts';
+import {
+  findTakenPort,
+  findUnshared,
+} from '../../../core/orchestrator/access/namespace-borders.ts';
+import type { Changes, RequestAnswer } from '../../../core/orchestrator/state/changes.ts';
+import {
+  describeTarget,
+  type InstanceRecord,
+  type MigrationTarget,
+  MOVE_TIMEOUT_MS,
+  type ServiceRecord,
+} from '../../../core/orchestrator/state/records.ts';
+import {
+  type RequestHandler,
+  type RequestOf,
+  refuseRequest,
+} from '../../../core/orchestrator/state/request-handler.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import {
+  cancelTransfer,
+  endLiveMove,
+  liveMoveObstacle,
+} from '../../live-migration/core/live-move-requests.ts';
+import { noteVersion } from '../../rollouts/core/versions.ts';
+import { clampReplicas } from '../../self-organising/core/apply-users.ts';
+import { isBoundToData } from '../../volumes/core/shared-folders.ts';
+import { explainMissing, missingContents, resourcesUsedBy } from './contents.ts';
+import { replicasOf } from './places.ts';
+import { retainVolumes, takeVolumes } from './projects.ts';
+import { addService, changeService, finishService, markDeleting } from './services.ts';
+
+export const applyService: RequestHandler<'applyService'> = (state, request, changes, atMs) => {
+  const { name, labels, spec } = request;
+  const service = state.services.get(name);
+  if (service?.deleting)
+    return refuseRequest(
+      'conflict',
+      `service ${name} is being deleted; apply it again when its instances have stopped`,
+    );
+  const replicas = replicasAfter(service, spec);
+  const refusal = checkService(state, request, replicas - (service?.replicas ?? 0));
+  if (refusal) return refusal;
+  if (!service) {
+    if (state.services.size >= limits.services)
+      return refuseRequest('limit_reached', `${limits.services} services in one orchestrator`);
+    const added = addService(state, {
+      key: name,
+      service: name,
+      owner: 'user',
+      labels,
+      spec,
+      atMs,
+    });
+    added.replicas = replicas;
+    takeVolumes(state, name, spec);
+    noteVersion(added, { declared: added.declared, cause: 'apply', atMs }, changes);
+    configsChanged(spec, changes);
+    changes.changedServices.add(name);
+    changes.event(
+      `service/${name}`,
+      typeof spec.replicas === 'string'
+        ? `created, one instance ${spec.replicas.replace('-', ' ')}`
+        : `created with ${replicas} ${replicas === 1 ? 'replica' : 'replicas'}`,
+    );
+    return ok({ effect: 'created', name });
+  }
+  const declared = service.declared ?? must(service.specs.get(service.generation), 'present spec');
+  const scaled = service.replicas !== replicas;
+  const isSame = isEqual({ ...declared, replicas: 0 }, { ...spec, replicas: 0 });
+  if (isSame && !scaled && isEqual(service.labels, labels))
+    return ok({ effect: 'unchanged', name });
+  takeVolumes(state, name, spec);
+  service.labels = labels;
+  service.replicas = replicas;
+  configsChanged(declared, changes);
+  configsChanged(spec, changes);
+  changeService(state, service, spec, atMs, changes);
+  service.updatedAtMs = atMs;
+  if (scaled) {
+    service.scaledBy = changes.actor;
+    changes.event(`service/${name}`, `scaled to ${replicas}`);
+  }
+  return ok({ effect: 'changed', name });
+};
+
+/** `added`: how many more instances it wants. Null: the service can be applied. */
+function checkService(
+  state: OrchestratorState,
+  { name, spec }: RequestOf<'applyService'>,
+  added: number,
+): RequestAnswer | null {
+  if (wantedInstances(state) + added > limits.instances)
+    return refuseRequest('limit_reached', `${limits.instances} instances in one orchestrator`);
+  if (hasState(spec) && state.volumes.size >= limits.volumeSets)
+    return refuseRequest('limit_reached', `the volumes of ${limits.volumeSets} instances`);
+  const namespace = namespaceOf(name);
+  const taken = findTakenPort(state, spec, namespace);
+  if (taken !== undefined)
+    return refuseRequest(
+      'conflict',
+      `another namespace publishes ${taken}; choose another port or host`,
+    );
+  const missing = [
+    ...missingContents(state, spec, namespace),
+    ...findUnshared(state, 'Service', spec, namespace),
+  ];
+  if (missing.length > 0)
+    return refuseRequest('conflict', explainMissing(`service ${name}`, missing));
+  return null;
+}
+
+export const deleteService: RequestHandler<'deleteService'> = (state, { name }, changes) => {
+  const service = state.services.get(name);
+  if (service?.owner !== 'user') return refuseRequest('not_found', `service ${name}`);
+  if (service.deleting) return ok({ effect: 'unchanged', name });
+  markDeleting(service, changes);
+  retainVolumes(state, service);
+  configsChanged(service.declared, changes);
+  finishService(state, service.key, changes);
+  return ok({ effect: 'deleted', name });
+};
+
+/** A self-organising service keeps its number of instances. The operator declares the first one. */
+export function replicasAfter(service: ServiceRecord | undefined, spec: ServiceSpec): number {
+  const { selfOrganising } = spec;
+  if (!selfOrganising) return replicasOf(spec);
+  const present = service?.specs.get(service.generation);
+  const replicas = service && present?.selfOrganising ? service.replicas : replicasOf(spec);
+  return clampReplicas(selfOrganising, replicas);
+}
+
+/** The view of a config or a secret names the services that use it. */
+function configsChanged(spec: ServiceSpec | undefined, changes: Changes): void {
+  if (spec) for (const resource of resourcesUsedBy(spec)) changes.changedResources.add(resource);
+}
+
+/** Not that of the parent, and not while it is being deleted. */
+function findOwnService(state: OrchestratorState, name: string): ServiceRecord | undefined {
+  const service = state.services.get(name);
+  return service?.owner === 'user' && !service.deleting ? service : undefined;
+}
+
+export const scaleService: RequestHandler<'scaleService'> = (
+  state,
+  { name, replicas },
+  changes,
+  atMs,
+) => {
+  const service = findOwnService(state, name);
+  if (!service) return refuseRequest('not_found', `service ${name}`);
+  const { replicas: declared, selfOrganising } = must(
+    service.specs.get(service.generation),
+    'present spec',
+  );
+  if (selfOrganising && replicas !== clampReplicas(selfOrganising, replicas))
+    return refuseRequest(
+      'conflict',
+      `service ${name} has ${selfOrganising.min} to ${selfOrganising.max} instances; change spec.selfOrganising and apply it`,
+    );
+  if (typeof declared === 'string')
+    return refuseRequest(
+      'conflict',
+      `service ${name} runs once ${declared.replace('-', ' ')}; for a number, apply it with replicas: ${replicas}`,
+    );
+  if (service.replicas === replicas) return ok({ effect: 'unchanged', name });
+  if (wantedInstances(state) - service.replicas + replicas > limits.instances)
+    return refuseRequest('limit_reached', `${limits.instances} instances in one orchestrator`);
+  changes.event(`service/${name}`, `scaled from ${service.replicas} to ${replicas}`);
+  service.replicas = replicas;
+  service.scaledBy = changes.actor;
+  service.updatedAtMs = atMs;
+  changes.changedServices.add(name);
+  return ok({ effect: 'changed', name });
+};
+
+export const wakeService: RequestHandler<'wakeService'> = (
+  state,
+  { name, near },
+  changes,
+  atMs,
+) => {
+  const service = findOwnService(state, name);
+  if (!service) return refuseRequest('not_found', `service ${name}`);
+  const { selfOrganising } = must(service.specs.get(service.generation), 'present spec');
+  if (selfOrganising === undefined || service.replicas > 0)
+    return ok({ effect: 'unchanged', name });
+  if (wantedInstances(state) >= limits.instances)
+    return refuseRequest('limit_reached', `${limits.instances} instances in one orchestrator`);
+  changes.event(`service/${name}`, 'starts an instance, because a user asks for the service');
+  service.replicas = 1;
+  service.awaited = { cause: 'demand', near, withinKm: null };
+  service.updatedAtMs = atMs;
+  changes.changedServices.add(name);
+  return ok({ effect: 'changed', name });
+};
+
+export const migrateInstance: RequestHandler<'migrateInstance'> = (
+  state,
+  request,
+  changes,
+  atMs,
+) => {
+  const instance = state.instances.get(request.instance);
+  if (!instance || instance.leaving !== null)
+    return refuseRequest('not_found', `instance ${request.instance}`);
+  if (instance.child === null)
+    return refuseRequest(
+      'conflict',
+      `instance ${instance.id} has no place yet that it could leave`,
+    );
+  const target: MigrationTarget = { cluster: request.cluster ?? null, node: request.node ?? null };
+  if (target.cluster !== null && !state.children.has(target.cluster))
+    return refuseRequest('not_found', `cluster ${target.cluster}`);
+  const { placement, replicas } = state.specOf(instance);
+  if (replicas === 'per-node')
+    return refuseRequest(
+      'conflict',
+      `instance ${instance.id} runs on every node, so it cannot move`,
+    );
+  if (isBoundToData(state, instance))
+    return refuseRequest(
+      'conflict',
+      `instance ${instance.id} stays on ${instance.child}, which has its ${describeStateKind(state.specOf(instance))}`,
+    );
+  const isAnywhere = target.cluster === null && target.node === null;
+  if (isAnywhere && [placement.node, placement.cluster].includes(instance.child))
+    return refuseRequest(
+      'conflict',
+      `instance ${instance.id} may run on ${instance.child} only: its service says so in spec.placement`,
+    );
+  const isThere =
+    [target.cluster, target.node].includes(instance.child) &&
+    (target.cluster === null || target.node === null);
+  if (isThere && !request.live) return stayThere(state, instance, changes);
+  const obstacle = request.live ? liveMoveObstacle(state, instance, isThere) : null;
+  if (obstacle !== null)
+    return refuseRequest('conflict', `instance ${instance.id} cannot move live: it ${obstacle}`);
+  if (instance.move?.live || instance.migration)
+    return refuseRequest('conflict', `instance ${instance.id} is in a live migration`);
+  const live = request.live ? 'requested' : undefined;
+  const deadlineMs = atMs + MOVE_TIMEOUT_MS;
+  state.setMove(instance, { target, deadlineMs, actor: changes.actor, live });
+  if (live) instance.lastMigration = undefined;
+  changes.changedServices.add(instance.service);
+  changes.changedInstances.add(instance.id);
+  changes.event(
+    `instance/${instance.id}`,
+    `moves ${live ? 'live ' : ''}to ${describeTarget(target)}`,
+  );
+  return ok({ effect: 'changed', name: instance.id });
+};
+
+/** The target is the present place, so a move that is under way ends. */
+function stayThere(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  changes: Changes,
+): RequestAnswer {
+  if (instance.move === null) return ok({ effect: 'unchanged', name: instance.id });
+  if (instance.move.live === 'switched')
+    return refuseRequest('conflict', `the machine of ${instance.id} has moved already`);
+  if (instance.move.live === 'transferring') {
+    cancelTransfer(state, instance, changes);
+    return ok({ effect: 'changed', name: instance.id });
+  }
+  if (instance.move.live) endLiveMove(state, instance, CANCELLED, changes);
+  state.setMove(instance, null);
+  changes.changedServices.add(instance.service);
+  changes.changedInstances.add(instance.id);
+  changes.event(`instance/${instance.id}`, `stays on ${instance.child}: the move was cancelled`);
+  return ok({ effect: 'changed', name: instance.id });
+}
+
+function wantedInstances(state: OrchestratorState): number {
+  let count = 0;
+  for (const service of state.services.values()) if (!service.deleting) count += service.replicas;
+  return count;
+}

@@ -1,0 +1,162 @@
+/**
+ * Adds, changes and removes services, for requests of users and for the desired state of the
+ * parent.
+ */
+
+import { must } from '../../../core/base/assert.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { changeOf } from '../../../core/model/spec/spec-change.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import {
+  assignedVersion,
+  type InstanceRecord,
+  type ServiceRecord,
+} from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { addVersion, dropUnusedSpecs, presentVersion } from '../../rollouts/core/versions.ts';
+import { withContents } from './contents.ts';
+import { replicasOf } from './places.ts';
+
+export function parentKey(assignmentId: string): string {
+  return `parent:${assignmentId}`;
+}
+
+/** A cluster runs one instance for each assignment, or one for each of its places. */
+export function specOfAssignment(spec: ServiceSpec): ServiceSpec {
+  return typeof spec.replicas === 'string' ? spec : { ...spec, replicas: 1 };
+}
+
+/** The id that the parent uses for its instance. */
+export function assignmentOf(service: ServiceRecord): string {
+  return service.key.slice('parent:'.length);
+}
+
+export function addService(
+  state: OrchestratorState,
+  init: Pick<ServiceRecord, 'key' | 'service' | 'owner' | 'labels'> & {
+    spec: ServiceSpec;
+    atMs: number;
+  },
+): ServiceRecord {
+  const { key, service, owner, labels, spec: declared, atMs } = init;
+  const spec = withContents(state, declared, namespaceOf(service));
+  const added: ServiceRecord = {
+    key,
+    service,
+    owner,
+    labels,
+    generation: 1,
+    replicas: replicasOf(spec),
+    specs: new Map([[1, spec]]),
+    declared: spec === declared ? undefined : declared,
+    createdAtMs: atMs,
+    updatedAtMs: atMs,
+    deleting: false,
+  };
+  state.addService(added);
+  return added;
+}
+
+/**
+ * Changes the service to `declared`. If that affects the program, there is a new generation, and
+ * the instances are replaced.
+ */
+export function changeService(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  declaredSpec: ServiceSpec,
+  atMs: number,
+  changes: Changes,
+): void {
+  const present = must(service.specs.get(service.generation), 'present spec');
+  const spec = withContents(state, declaredSpec, namespaceOf(service.service));
+  if (!spec.selfOrganising) service.moves = service.additions = service.awaited = undefined;
+  const declared = spec === declaredSpec ? undefined : declaredSpec;
+  const change = changeOf(present, spec);
+  if (change === 'instances') {
+    addVersion(service, { spec, declared, cause: 'apply', atMs }, changes);
+    changes.event(`service/${service.key}`, `changed: version ${service.generation}`);
+  } else {
+    service.declared = declared;
+    const version = presentVersion(service);
+    if (version) {
+      version.declared = declared;
+      version.cause = 'apply'; // the user wants this version now, whatever has failed before
+    }
+    if (change === 'settings') {
+      changeSettings(state, service, spec, changes);
+      changes.event(`service/${service.key}`, 'settings changed: its instances go on');
+    } else service.specs.set(service.generation, spec);
+  }
+  dropUnusedSpecs(state, service);
+  changes.changedServices.add(service.key);
+}
+
+/** Gives the present instances new settings. */
+export function changeSettings(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  spec: ServiceSpec,
+  changes: Changes,
+): void {
+  service.specs.set(service.generation, spec);
+  for (const instance of state.instancesOf(service.key))
+    if (instance.generation === service.generation) reviseAssignment(state, instance, changes);
+}
+
+/** Sends the child the present spec of its instance. Earlier reports about it stay valid. */
+export function reviseAssignment(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  changes: Changes,
+): void {
+  if (instance.leaving !== null || instance.child === null) return;
+  const member = must(state.children.get(instance.child), `child ${instance.child}`);
+  member.version += 1;
+  instance.revised = member.version;
+  changes.reassignedChildren.add(instance.child);
+}
+
+/** The instance continues as one of a later generation with the same program. */
+export function adoptInstance(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  generation: number,
+  changes: Changes,
+): void {
+  const service = must(state.services.get(instance.service), `service ${instance.service}`);
+  const spec = service.specs.get(generation);
+  if (!spec) return;
+  const isRestart = instance.generation < (service.restartedAt ?? 0);
+  const change = isRestart ? 'instances' : changeOf(state.specOf(instance), spec);
+  instance.generation = generation;
+  if (change === 'none') return;
+  reviseAssignment(state, instance, changes);
+  if (change !== 'instances' || instance.child === null) return;
+  // Its copies serve users while the cluster replaces them one by one.
+  if (spec.selfOrganising) instance.updatedSince = assignedVersion(instance);
+  // What its cluster has reported so far is about the earlier program (O2).
+  else instance.since = assignedVersion(instance);
+}
+
+export function markDeleting(service: ServiceRecord, changes: Changes): void {
+  service.deleting = true;
+  service.deletedBy = changes.actor;
+  changes.changedServices.add(service.key);
+  changes.event(`service/${service.key}`, 'is being deleted');
+}
+
+/** A deleted service is removed with its last instance. */
+export function finishService(state: OrchestratorState, key: string, changes: Changes): void {
+  const service = must(state.services.get(key), `service ${key}`);
+  if (state.instancesOf(key).length > 0) {
+    dropUnusedSpecs(state, service);
+    return;
+  }
+  if (!service.deleting) return;
+  state.removeService(key);
+  changes.removedServices.push(key);
+  changes.changedServices.delete(key);
+  changes.event(`service/${key}`, 'is gone');
+}

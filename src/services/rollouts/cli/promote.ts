@@ -1,0 +1,22 @@
+/** `tendril promote SERVICE` */
+import type { Command } from 'commander';
+import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/options.ts';
+import type { Shell } from '../../../cli/shell.ts';
+import { updateService } from './update-service.ts';
+
+export function register(program: Command, shell: Shell): void {
+  const command = program
+    .command('promote')
+    .description(
+      'Continues an update that waits after its first new instance (`update.strategy: canary`). ' +
+        'To end the update instead: tendril rollback SERVICE.',
+    )
+    .argument('<service>', 'name of the service');
+  addWaitOptions(command, 'all instances have the new version');
+  addExamples(command, 'tendril promote web --wait').action(
+    (service: string, flags: WaitFlags, called: Command) =>
+      updateService({ shell, command: called }, service, flags, 'is updated', (client, name) =>
+        client.promote(name),
+      ),
+  );
+}

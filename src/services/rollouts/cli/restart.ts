@@ -1,0 +1,22 @@
+/** `tendril restart SERVICE` */
+import type { Command } from 'commander';
+import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/options.ts';
+import type { Shell } from '../../../cli/shell.ts';
+import { updateService } from './update-service.ts';
+
+export function register(program: Command, shell: Shell): void {
+  const command = program
+    .command('restart')
+    .description(
+      'Replaces all instances of a service by new ones, one after the other, as in an update. ' +
+        'If a new instance does not become ready, the others stay.',
+    )
+    .argument('<service>', 'name of the service');
+  addWaitOptions(command, 'all instances are new');
+  addExamples(command, 'tendril restart web', 'tendril restart web --wait').action(
+    (service: string, flags: WaitFlags, called: Command) =>
+      updateService({ shell, command: called }, service, flags, 'restarts', (client, name) =>
+        client.restart(name),
+      ),
+  );
+}

@@ -1,0 +1,38 @@
+/** `tendril rollback SERVICE [--to VERSION]` */
+import type { Command } from 'commander';
+import type { ApiClient } from '../../../cli/api/api-client.ts';
+import { addExamples, addWaitOptions, type WaitFlags, wholeNumber } from '../../../cli/options.ts';
+import type { Shell } from '../../../cli/shell.ts';
+import { updateService } from './update-service.ts';
+
+interface RollbackFlags extends WaitFlags {
+  readonly to?: number;
+}
+
+/** The new version has the program of an earlier one, which the user may not have named. */
+async function returnMessage(client: ApiClient, service: string): Promise<string> {
+  const present = (await client.versions(service)).find(({ isPresent }) => isPresent);
+  return `returns to ${present?.change.replace(/^as /, '') ?? 'an earlier version'}`;
+}
+
+export function register(program: Command, shell: Shell): void {
+  const command = program
+    .command('rollback')
+    .description(
+      'Returns a service to an earlier version, or ends an update that is under way. ' +
+        'Instances that run that version already stay.',
+    )
+    .argument('<service>', 'name of the service')
+    .option(
+      '--to <version>',
+      'VERSION from `tendril history` (default: the last version that worked)',
+      wholeNumber,
+    );
+  addWaitOptions(command, 'all instances have that version');
+  addExamples(command, 'tendril rollback web', 'tendril rollback web --to 3 --wait').action(
+    (service: string, flags: RollbackFlags, called: Command) => {
+      const send = (client: ApiClient, name: string) => client.rollback(name, flags.to);
+      return updateService({ shell, command: called }, service, flags, returnMessage, send);
+    },
+  );
+}

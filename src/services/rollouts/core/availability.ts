@@ -1,0 +1,47 @@
+/**
+ * Whether a child can start instances now. Availability decides when a rollout continues, and never
+ * where a service belongs (ADR 0048).
+ */
+import { must } from '../../../core/base/assert.ts';
+import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { OWN_NODES, placeOfInstance } from '../../reconcile/core/places.ts';
+import { isBoundToData } from '../../volumes/core/shared-folders.ts';
+
+type AvailabilityContext = Pick<ViewContext, 'observations' | 'state'>;
+
+export function isAvailable({ observations, state }: AvailabilityContext, name: string): boolean {
+  const child = state.children.get(name);
+  return !!child && !child.cordoned && mayHaveWork(child) && observations.hasSession(name);
+}
+
+/** The reason for a child that is not available, such as `till-1 is cordoned`. */
+export function explainUnavailable({ state }: AvailabilityContext, name: string): string {
+  const { cordoned, draining } = state.children.get(name) ?? {};
+  return `${name} is ${draining ? 'drained' : cordoned ? 'cordoned' : 'offline'}`;
+}
+
+/**
+ * Whether a rollout should wait for the instance. It skips an instance whose only place is offline
+ * or cordoned, at this level or further down the tree.
+ */
+export function canProgress(
+  context: AvailabilityContext,
+  instance: InstanceRecord,
+  hasCurrentVersion: boolean,
+): boolean {
+  const { observations, state } = context;
+  if (hasCurrentVersion && observations.reportOf(instance)?.isDeferred) return false;
+  const { generation, specs } = must(state.services.get(instance.service), 'service');
+  const isBound = !hasCurrentVersion && isBoundToData(state, instance);
+  const place = isBound
+    ? instance.child
+    : placeOfInstance(state, must(specs.get(generation), 'spec'), instance);
+  if (place === undefined || place === null) return true;
+  if (place !== OWN_NODES) return isAvailable(context, place);
+  if (hasCurrentVersion && instance.child !== null) return true;
+  for (const [name, { record }] of state.children)
+    if (record.kind === 'node' && isAvailable(context, name)) return true;
+  return false;
+}

@@ -1,0 +1,76 @@
+/** Requests that begin, continue or take back an update of a service. */
+import { must } from '../../../core/base/assert.ts';
+import { ok } from '../../../core/base/result.ts';
+import { changeOf } from '../../../core/model/spec/spec-change.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import {
+  type RequestHandler,
+  refuseRequest,
+} from '../../../core/orchestrator/state/request-handler.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { addVersion, dropUnusedSpecs, returnTo, rollbackTarget, specOf } from './versions.ts';
+
+export const rollbackService: RequestHandler<'rollbackService'> = (
+  state,
+  { name, to },
+  changes,
+  atMs,
+) => {
+  const service = userServiceNamed(state, name);
+  if (!service) return refuseRequest('not_found', `service ${name}`);
+  const target = rollbackTarget(service, to);
+  if (!target)
+    return refuseRequest(
+      'not_found',
+      to === undefined
+        ? `service ${name} has no earlier version that worked`
+        : `version ${to} of service ${name}; its versions: tendril history ${name}`,
+    );
+  const present = must(service.specs.get(service.generation), 'present spec');
+  if (changeOf(present, specOf(service, target)) === 'none')
+    return ok({ effect: 'unchanged', name });
+  returnTo(state, service, { target, cause: 'rollback', atMs }, changes);
+  changes.event(`service/${name}`, `returns to version ${target.generation}`);
+  return ok({ effect: 'changed', name });
+};
+
+export const restartService: RequestHandler<'restartService'> = (
+  state,
+  { name },
+  changes,
+  atMs,
+) => {
+  const service = userServiceNamed(state, name);
+  if (!service) return refuseRequest('not_found', `service ${name}`);
+  const spec = must(service.specs.get(service.generation), 'present spec');
+  addVersion(service, { spec, declared: service.declared, cause: 'restart', atMs }, changes);
+  service.restartedAt = service.generation;
+  service.promoted = service.generation;
+  service.updatedAtMs = atMs;
+  dropUnusedSpecs(state, service);
+  changes.changedServices.add(name);
+  changes.event(`service/${name}`, 'restarts');
+  return ok({ effect: 'changed', name });
+};
+
+export const promoteService: RequestHandler<'promoteService'> = (state, { name }, changes) => {
+  const service = userServiceNamed(state, name);
+  if (!service) return refuseRequest('not_found', `service ${name}`);
+  const { generation, promoted } = service;
+  const { update } = must(service.specs.get(generation), 'present spec');
+  const isUpdating = state
+    .instancesOf(name)
+    .some((instance) => instance.leaving === null && instance.generation !== generation);
+  if (update.strategy !== 'canary' || !isUpdating)
+    return refuseRequest('conflict', `service ${name} has no canary that waits`);
+  if (promoted === generation) return ok({ effect: 'unchanged', name });
+  service.promoted = generation;
+  changes.changedServices.add(name);
+  changes.event(`service/${name}`, `version ${generation} replaces all instances`);
+  return ok({ effect: 'changed', name });
+};
+
+function userServiceNamed(state: OrchestratorState, name: string): ServiceRecord | undefined {
+  const service = state.services.get(name);
+  return service?.owner === 'user' && !service.deleting ? service : undefined;
+}

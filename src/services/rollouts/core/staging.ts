@@ -1,0 +1,113 @@
+/**
+ * Replacements in which the old instance has to stop before its successor starts (ADR 0048). The
+ * successor gets its place and is staged there, then the old instance stops, and then the successor
+ * is activated.
+ *
+ * Invariant:
+ *  R11. An update stops a placed instance only when its successor is ready or staged.
+ */
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { isStateful } from '../../volumes/core/volumes.ts';
+import { isRecreating, recreatedInstances } from './update-progress.ts';
+
+/**
+ * The instance that this one replaces, also while it is stopping. In a cluster, the replaced
+ * instance of the parent is another service, which has two instances while it moves.
+ */
+export function replacedInstances(
+  state: OrchestratorState,
+  { replaces, service }: InstanceRecord,
+): readonly InstanceRecord[] {
+  const old = state.instances.get(replaces ?? '');
+  if (old) return [old];
+  const key = state.services.get(service)?.replaces;
+  return key === undefined ? [] : state.instancesOf(key);
+}
+
+/** Places an instance that has no child, if necessary in the place of the one that it replaces. */
+export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void {
+  const { context, decisions } = plan;
+  const { addition, avoid, id, replaces, service, target } = instance;
+  const spec = context.state.specOf(instance);
+  const old = replacedInstances(context.state, instance).find(
+    (one) => one.child !== null && one.leaving === null && !plan.stopped.has(one.id),
+  );
+  const isBound =
+    instance.isStaging &&
+    old !== undefined &&
+    plan.isBound(old) &&
+    isStateful(context.state, service, spec);
+  if (!isBound) {
+    const place = plan.placeOf(instance);
+    const request = { service, instance: id, replaces, target, avoid, place, addition };
+    const found = context.findPlace(spec, request);
+    if (found) decisions.push({ do: 'place', instance: id, child: found.child, seen: found.facts });
+    if (found || !plan.mayPlaceMore) return;
+  }
+  if (!old?.child || !(instance.isStaging || mayStopFirst(plan, instance, old))) return;
+  const { facts: seen, fits } = context.tryPlaceOf(instance, old, isBound === true);
+  if (fits) decisions.push({ do: 'place', instance: id, child: old.child, seen, isStaging: true });
+}
+
+/** R1: for example a fixed host port on the only node, or a node without room for both. */
+function mayStopFirst(plan: ServicePlan, successor: InstanceRecord, old: InstanceRecord): boolean {
+  const { state, tryPlaceOf } = plan.context;
+  const isUpdate = old.id === successor.replaces && old.generation !== successor.generation;
+  if (!isUpdate || old.lost || state.specOf(successor).update.order !== undefined) return false;
+  // If another instance is stopping already, the successor may soon fit without a gap.
+  return !state.instancesAlike(plan.service.key).some(
+    (one) =>
+      one.leaving !== null &&
+      !(one.leaving === 'idle' && plan.hasPresentVersion(one)) && // it may wait long for its users
+      !state.successorOf(one.id)?.isStaging &&
+      tryPlaceOf(successor, one, false).fits,
+  );
+}
+
+/** Stops the instances whose successors are staged (R11), and activates those that may start. */
+export function advanceStaging(plan: ServicePlan): void {
+  const staging = plan.kept.filter(({ isStaging }) => isStaging);
+  if (staging.length === 0) return;
+  const isRecreateDue = recreatedInstances(plan).every(
+    ({ id, leaving }) => leaving !== null || isStaged(plan, plan.successors.get(id)),
+  );
+  const mayActivate = !plan.service.isStaging && !isRecreating(plan);
+  for (const instance of staging) {
+    if (plan.stopped.has(instance.id)) continue;
+    const old = plan.find(instance.replaces ?? '');
+    if (old && plan.isHere(old) && old.generation !== instance.generation) {
+      if (!plan.hasPresentVersion(instance)) plan.dropSuccessorOf(old);
+      else if (isRecreateDue && isStaged(plan, instance)) stopPredecessor(plan, old);
+    } else if (mayActivate && !mustWait(plan, instance))
+      plan.decisions.push({ do: 'activate', instance: instance.id });
+  }
+}
+
+function isStaged(plan: ServicePlan, instance: InstanceRecord | undefined): boolean {
+  if (!instance || !plan.hasPresentVersion(instance) || !plan.mayReport(instance)) return false;
+  return plan.context.observations.reportOf(instance)?.isStaged === true;
+}
+
+function stopPredecessor(plan: ServicePlan, old: InstanceRecord): void {
+  const others = plan.kept.filter(
+    (one) => one.id !== old.id && one.child !== null && plan.isHere(one) && !plan.isSuccessor(one),
+  );
+  const isServing = (one: InstanceRecord) => plan.isReady(one) && plan.mayReport(one);
+  if (plan.isStopFirst || others.length === 0) plan.stop(old, 'updating');
+  // Its clients can use another instance, so it may lose its address first. If the others still
+  // start, or their children are not connected, it waits for them.
+  else if (others.some(isServing) || !plan.isReady(old)) plan.withdraw(old, 'updating');
+}
+
+/** An old instance on another child that is offline cannot confirm its end, so it is skipped. */
+function mustWait(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const { observations, state } = plan.context;
+  return replacedInstances(state, instance).some((old) => {
+    if (old.child === null || (old.leaving !== null && observations.isGone(old))) return false;
+    if (old.child === instance.child || plan.isBound(old)) return true;
+    const isStopping = old.leaving !== null || plan.stopped.has(old.id);
+    return isStopping && plan.mayReport(old);
+  });
+}

@@ -1,0 +1,243 @@
+/**
+ * The steps of an update: which instances are replaced now, and whether the new version works. R1
+ * to R8 are explained in reconcile.ts.
+ */
+import { isSamePlace, isSameProgram } from '../../../core/model/spec/spec-change.ts';
+import type {
+  InstanceRecord,
+  ServiceRecord,
+  StopReason,
+} from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { isForEachPlace } from '../../reconcile/core/places.ts';
+import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { canUpdateCopies } from '../../self-organising/core/copy-updates.ts';
+import { lastWorking, presentVersion, versionOf } from './versions.ts';
+
+/**
+ * A version has failed when an instance of it has failed so often. With the usual back-off that is
+ * half a minute, which a database may need to start beside it.
+ */
+const FAILED_STARTS_MAX = 7;
+
+/**
+ * Decides whether the present version has worked or has failed. Without an earlier version that
+ * worked, the service goes on trying. Returns whether it has failed.
+ */
+export function judgeVersion(plan: ServicePlan): boolean {
+  const { decisions, kept, service } = plan;
+  if (presentVersion(service)?.outcome !== 'open') return false;
+  const { generation, key, replicas } = service;
+  const present = kept.filter((one) => one.generation === generation && plan.isUpdatable(one));
+  const isDeferred = (one: InstanceRecord) => plan.context.observations.reportOf(one)?.isDeferred;
+  const isComplete =
+    present.length >= replicas &&
+    present.every((one) => plan.isProven(one) && hasHeldUp(plan, one)) &&
+    kept.some((one) => one.generation === generation && plan.isProven(one) && !isDeferred(one)) &&
+    !kept.some((one) => one.generation !== generation && plan.isUpdatable(one));
+  if (isComplete) {
+    decisions.push({ do: 'completeVersion', service: key, generation });
+    return false;
+  }
+  const to = returnTarget(plan);
+  if (to === undefined) return false;
+  for (const instance of present) {
+    const reason = failureOf(plan, instance);
+    if (reason === null) continue;
+    decisions.push({ do: 'failVersion', service: key, generation, reason, to });
+    return true;
+  }
+  return false;
+}
+
+/**
+ * A new `placement` that selects no place at all is a mistake, such as a misspelt label. It would
+ * remove the service from every site, so the version fails instead. Returns whether the instances
+ * have to stay as they are.
+ */
+export function refusePlacelessVersion(plan: ServicePlan): boolean {
+  const { context, decisions, kept, service, spec } = plan;
+  if (!isForEachPlace(spec) || presentVersion(service)?.outcome !== 'open') return false;
+  const isMoved = (one: InstanceRecord) =>
+    !plan.hasPresentVersion(one) && !isSamePlace(context.state.specOf(one), spec);
+  const to = returnTarget(plan);
+  if (to === undefined || !kept.some(isMoved)) return false;
+  const places = [...context.placesOf(spec).values()];
+  if (places.some((place) => place !== 'unknown')) return false;
+  const { generation, key } = service;
+  const reason = 'no node matches its placement';
+  if (places.length === 0)
+    decisions.push({ do: 'failVersion', service: key, generation, reason, to });
+  return true;
+}
+
+/**
+ * Sites differ in their data and settings, so one site does not prove a version for the others.
+ * While a rollback is possible, each place has to stay ready for `provenAfter`. Otherwise a version
+ * that crashes a second after its start at the last site would count as working.
+ */
+function hasHeldUp({ context, service, spec }: ServicePlan, instance: InstanceRecord): boolean {
+  if (!isForEachPlace(spec) || !lastWorking(service)) return true;
+  return context.observations.isProven(instance, spec.update.provenAfter, context.nowMs);
+}
+
+/** The last version that worked, or else one of which an instance is ready. */
+function returnTarget(plan: ServicePlan): number | undefined {
+  const { kept, service } = plan;
+  const isOfEarlier = (instance: InstanceRecord) =>
+    !plan.hasPresentVersion(instance) &&
+    plan.isReady(instance) &&
+    versionOf(service, instance.generation)?.outcome === 'open';
+  return lastWorking(service)?.generation ?? kept.findLast(isOfEarlier)?.generation;
+}
+
+/** Whether its next step may depend on the time. */
+export function isUpdating(state: OrchestratorState, service: ServiceRecord): boolean {
+  return (
+    presentVersion(service)?.outcome === 'open' ||
+    state.instancesOf(service.key).some(({ generation }) => generation !== service.generation)
+  );
+}
+
+/** Why the instance does not work where it is; null: it works, or still has time to start. */
+export function failureOf(plan: ServicePlan, instance: InstanceRecord): string | null {
+  const { nowMs, observations, problemOf } = plan.context;
+  const { deadline, provenAfter } = plan.spec.update;
+  const waitsMs = nowMs - observations.unprovenSinceMs(instance, provenAfter, nowMs);
+  // A program that is ready and dead by turns never proves itself.
+  const limitMs = plan.isReady(instance) ? deadline + provenAfter : deadline;
+  const { restarts = 0, state, updateFailures } = observations.reportOf(instance) ?? {};
+  const failures = updateFailures ?? (state === 'FAILED' ? restarts + 1 : 0);
+  const isCrashing = failures >= FAILED_STARTS_MAX;
+  if (!isCrashing && (waitsMs <= limitMs || plan.isProven(instance))) return null;
+  const problem = problemOf(instance);
+  const said = isCrashing
+    ? `${instance.id} has failed ${failures} times`
+    : `${instance.id} was not ready for ${Math.round(deadline / 1000)} s`;
+  return problem === '' ? said : `${said}: ${problem}`;
+}
+
+/** R8. */
+export function adoptSameProgram(plan: ServicePlan): void {
+  const { context, service, spec } = plan;
+  if (service.versions === undefined && !isForEachPlace(spec) && !spec.selfOrganising) return;
+  const isSameByGeneration = new Map<number, boolean>();
+  for (const instance of plan.kept) {
+    const { generation } = instance;
+    if (generation === service.generation || generation < (service.restartedAt ?? 0)) continue;
+    const own = context.state.specOf(instance);
+    // matchPlaces checks the place of an instance that is bound to one.
+    const isSame =
+      isSameByGeneration.get(generation) ??
+      (isSameProgram(own, spec) && (isForEachPlace(spec) || isSamePlace(own, spec)));
+    isSameByGeneration.set(generation, isSame);
+    if (isSame) plan.adopt(instance);
+  }
+  for (const id of plan.adopted) {
+    const successor = plan.successors.get(id);
+    const instance = plan.find(id);
+    if (instance && successor && !plan.hasPresentVersion(successor)) plan.dropSuccessorOf(instance);
+  }
+}
+
+export function finishReplacements(plan: ServicePlan): void {
+  for (const [oldId, successor] of plan.successors) {
+    const old = plan.find(oldId);
+    if (!old || plan.stopped.has(oldId) || !plan.isReady(successor)) continue;
+    if (plan.lost.has(oldId)) continue; // R4 decides when it returns
+    const isUpdate = old.generation !== successor.generation;
+    // Meanwhile there is a newer version, or the service has returned to an earlier one.
+    if (isUpdate && !plan.hasPresentVersion(successor)) continue;
+    const hasToLeave = old.move !== null || plan.isDraining(old);
+    if (isUpdate && plan.isCanaryWaiting && !hasToLeave) continue;
+    if (plan.isReady(old) && !plan.isProven(successor)) continue; // R6
+    plan.withdraw(old, stopReasonOf(plan, old));
+  }
+}
+
+function stopReasonOf(plan: ServicePlan, old: InstanceRecord): StopReason {
+  if (!plan.hasPresentVersion(old)) return 'updating';
+  return old.move !== null || plan.isDraining(old) ? 'migrating' : 'replaced';
+}
+
+/** With `recreate`, no new instance starts while an old one is still there. */
+export function isRecreating(plan: ServicePlan): boolean {
+  return recreatedInstances(plan).length > 0;
+}
+
+/** The old instances that `recreate` stops together. Clusters recreate their own instances. */
+export function recreatedInstances(plan: ServicePlan): readonly InstanceRecord[] {
+  if (plan.spec.update.strategy !== 'recreate') return [];
+  return plan.context.state
+    .instancesOf(plan.service.key)
+    .filter((one) => !plan.hasPresentVersion(one) && plan.mayReport(one))
+    .filter((one) => !one.isStaging && !isOfCluster(plan, one));
+}
+
+export function updateOutdated(plan: ServicePlan): void {
+  const { service, spec, successors } = plan;
+  // First those without users, for example because another update is not complete. A successor
+  // is replaced with its predecessor.
+  const turnOf = (one: InstanceRecord) =>
+    one.replaces !== null && plan.find(one.replaces) ? 2 : Number(plan.isReady(one));
+  const outdated = plan.kept
+    .filter((one) => !plan.hasPresentVersion(one) && plan.isUpdatable(one))
+    .filter((one) => !one.isStaging && !isInLiveMove(plan, one))
+    .toSorted((a, b) => turnOf(a) - turnOf(b));
+  if (outdated.length === 0) return;
+  let slots = slotsOf(plan);
+  for (const instance of outdated) {
+    if (plan.stopped.has(instance.id)) continue; // as the successor of an instance before it
+    if (isOfCluster(plan, instance)) {
+      if (slots > 0) plan.adopt(instance);
+      slots -= 1;
+      continue;
+    }
+    if (instance.child === null && !plan.isCanaryWaiting) {
+      plan.stop(instance, 'updating'); // a new one is created for the place that is free then
+      slots -= 1;
+      continue;
+    }
+    const successor = successors.get(instance.id);
+    // Beside a canary, instances still move with the version that they have.
+    const keepsSuccessor =
+      successor !== undefined && (plan.hasPresentVersion(successor) || plan.isCanaryWaiting);
+    if (successor && !keepsSuccessor) plan.withdraw(successor, 'surplus');
+    if (keepsSuccessor || plan.replacedNow.has(instance.id)) continue;
+    if (slots <= 0 && spec.update.strategy !== 'recreate') continue;
+    if (!plan.mayPlaceMore) return;
+    plan.create(instance, { generation: service.generation });
+    slots -= 1;
+  }
+}
+
+/**
+ * The update waits for the end of the move. The guest may be at the successor already, so to stop
+ * the successor would leave the service without a running machine (R1).
+ */
+function isInLiveMove(plan: ServicePlan, { move, replaces }: InstanceRecord): boolean {
+  return (move?.live ?? plan.find(replaces ?? '')?.move?.live) !== undefined;
+}
+
+/** Whether it stands for several instances of a cluster, which updates them by itself. */
+function isOfCluster(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const child = plan.context.state.children.get(instance.child ?? '');
+  if (child?.record.kind !== 'cluster') return false;
+  return isForEachPlace(plan.spec) || canUpdateCopies(plan, instance);
+}
+
+/** How many more instances may be replaced now. */
+function slotsOf(plan: ServicePlan): number {
+  const present = plan.kept.filter((one) => plan.hasPresentVersion(one) && plan.isUpdatable(one));
+  if (plan.isCanaryWaiting) return 1 - present.length - plan.created;
+  const underWay = present.filter((one) => !plan.isProven(one)).length;
+  // The place of a staging instance of an earlier update is empty once its predecessor stops.
+  const { length: gaps } = plan.kept.filter(
+    (one) =>
+      one.isStaging &&
+      !plan.hasPresentVersion(one) &&
+      plan.isUpdatable(one) &&
+      !plan.isSuccessor(one),
+  );
+  return plan.spec.update.maxParallel - underWay - gaps - plan.created;
+}

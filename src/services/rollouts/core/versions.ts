@@ -1,0 +1,194 @@
+/**
+ * The versions of a service. Each change of its program makes one (`generation`), and the numbers
+ * only grow. To return to an earlier version means to use its spec again in a new one.
+ */
+import { must } from '../../../core/base/assert.ts';
+import { isEqual } from '../../../core/base/equal.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { changeOf } from '../../../core/model/spec/spec-change.ts';
+import { writeSpec } from '../../../core/model/spec/stored-spec.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { Decision } from '../../../core/orchestrator/state/commands.ts';
+import type {
+  ServiceRecord,
+  VersionCause,
+  VersionRecord,
+} from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { missingContents, withoutUnshared } from '../../reconcile/core/contents.ts';
+import { isForEachPlace, replicasOf } from '../../reconcile/core/places.ts';
+import { clampReplicas } from '../../self-organising/core/apply-users.ts';
+
+interface NewVersion {
+  readonly spec: ServiceSpec;
+  readonly declared: ServiceSpec | undefined;
+  readonly cause: VersionCause;
+  readonly sameAs?: number | undefined;
+  readonly atMs: number;
+}
+
+/** The instances of earlier versions will be replaced. */
+export function addVersion(service: ServiceRecord, version: NewVersion, changes: Changes): void {
+  if (changes.hasVersions) service.versions ??= [versionBefore(service)];
+  service.generation += 1;
+  service.updatedBy = changes.actor;
+  service.specs.set(service.generation, version.spec);
+  service.declared = version.declared;
+  noteVersion(service, version, changes);
+}
+
+/** Adds the present generation to the versions, and forgets the oldest ones. */
+export function noteVersion(
+  service: ServiceRecord,
+  { cause, sameAs, declared, atMs }: Omit<NewVersion, 'spec'>,
+  changes: Changes,
+): void {
+  // A replica of an older release would not have the record.
+  if (!changes.hasVersions) {
+    service.versions = undefined;
+    return;
+  }
+  const versions = service.versions ?? [];
+  const source = versions.find((version) => version.generation === sameAs);
+  const outcome = source?.outcome === 'worked' ? 'worked' : 'open';
+  const { generation } = service;
+  versions.push({ generation, createdAtMs: atMs, cause, sameAs, declared, outcome });
+  service.versions = recentVersions(service, versions);
+}
+
+/** A service from before versions were stored. Its instances run, so its version counts as good. */
+function versionBefore({ generation, updatedAtMs, declared }: ServiceRecord): VersionRecord {
+  return { generation, createdAtMs: updatedAtMs, cause: 'apply', declared, outcome: 'worked' };
+}
+
+function recentVersions(service: ServiceRecord, versions: VersionRecord[]): VersionRecord[] {
+  const returnsTo = lastWorking({ ...service, versions });
+  let bytes = 0;
+  const kept = versions.toReversed().filter((version, at) => {
+    bytes += JSON.stringify(writeSpec(specOf(service, version))).length;
+    const fits = at < limits.serviceVersions && bytes <= limits.serviceVersionsBytes;
+    return fits || at === 0 || version === returnsTo;
+  });
+  return kept.toReversed();
+}
+
+export function versionOf(
+  { versions }: ServiceRecord,
+  generation: number,
+): VersionRecord | undefined {
+  return versions?.findLast((version) => version.generation === generation);
+}
+
+export function presentVersion(service: ServiceRecord): VersionRecord | undefined {
+  return versionOf(service, service.generation);
+}
+
+export function specOf({ specs }: ServiceRecord, { generation }: VersionRecord): ServiceSpec {
+  return must(specs.get(generation), `spec ${generation}`);
+}
+
+interface Return {
+  readonly target: VersionRecord;
+  readonly cause: 'rollback' | 'failure';
+  readonly atMs: number;
+}
+
+/** The spec of an earlier version becomes that of a new one. */
+export function returnTo(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  { target, cause, atMs }: Return,
+  changes: Changes,
+): void {
+  const sameAs = target.generation;
+  const present = must(service.specs.get(service.generation), 'present spec');
+  // An earlier version does not give access back that has ended (NS4).
+  const declared = target.declared && withSharingOf(present, target.declared);
+  const spec = withSharingOf(present, withoutUnshared(state, specOf(service, target)));
+  // A number of instances stays as it is.
+  if (isForEachPlace(present) || isForEachPlace(spec)) service.replicas = replicasOf(spec);
+  else if (spec.selfOrganising)
+    service.replicas = clampReplicas(spec.selfOrganising, service.replicas);
+  const version = {
+    spec,
+    // If a config or a secret is gone, the service keeps its contents as values of its own.
+    declared:
+      declared && missingContents(state, declared, namespaceOf(service.service)).length === 0
+        ? declared
+        : undefined,
+    cause,
+    sameAs,
+    atMs,
+  };
+  addVersion(service, version, changes);
+  service.restartedAt = undefined; // instances of the earlier version may continue
+  service.promoted = service.generation; // this version needs no trial
+  service.updatedAtMs = atMs;
+  dropUnusedSpecs(state, service);
+  changes.changedServices.add(service.key);
+}
+
+function withSharingOf({ sharedWith }: ServiceSpec, spec: ServiceSpec): ServiceSpec {
+  return isEqual(sharedWith, spec.sharedWith) ? spec : { ...spec, sharedWith };
+}
+
+/** Applies the leader's verdict on the present version, unless there is a newer one. */
+export function applyVerdict(
+  state: OrchestratorState,
+  decision: Extract<Decision, { do: 'completeVersion' | 'failVersion' }>,
+  atMs: number,
+  changes: Changes,
+): void {
+  const service = state.services.get(decision.service);
+  const version = service && presentVersion(service);
+  if (!service || service.generation !== decision.generation || version?.outcome !== 'open') return;
+  if (decision.do === 'completeVersion') {
+    version.outcome = 'worked';
+    changes.changedServices.add(service.key);
+    return;
+  }
+  const target = versionOf(service, decision.to ?? 0) ?? lastWorking(service);
+  if (!target) return;
+  version.outcome = 'failed';
+  version.reason = decision.reason;
+  const said = `version ${version.generation} has failed: ${decision.reason}`;
+  changes.event(
+    `service/${service.key}`,
+    `${said}; returns to version ${target.generation}`,
+    'warning',
+  );
+  returnTo(state, service, { target, cause: 'failure', atMs }, changes);
+}
+
+/** The version to which a failed update returns. */
+export function lastWorking({ versions, generation }: ServiceRecord): VersionRecord | undefined {
+  return versions?.findLast(
+    (version) => version.outcome === 'worked' && version.generation !== generation,
+  );
+}
+
+/**
+ * The version to which `tendril rollback` returns. Without a number: the last one with another
+ * program that worked, or else that has not failed.
+ */
+export function rollbackTarget(service: ServiceRecord, to?: number): VersionRecord | undefined {
+  if (to !== undefined) return versionOf(service, to);
+  const present = must(service.specs.get(service.generation), 'present spec');
+  const others = (service.versions ?? []).filter(
+    (version) =>
+      version.outcome !== 'failed' && changeOf(specOf(service, version), present) === 'instances',
+  );
+  return others.findLast(({ outcome }) => outcome === 'worked') ?? others.at(-1);
+}
+
+/** Removes specs that no version and no instance has any more. */
+export function dropUnusedSpecs(state: OrchestratorState, service: ServiceRecord): void {
+  if (service.specs.size === 1) return;
+  const used = new Set([service.generation]);
+  for (const { generation } of state.instancesOf(service.key)) used.add(generation);
+  for (const { generation } of service.versions ?? []) used.add(generation);
+  for (const generation of service.specs.keys())
+    if (!used.has(generation)) service.specs.delete(generation);
+}

@@ -1,0 +1,320 @@
+/**
+ * The children as candidates for placement. Each candidate has the free resources that its child
+ * has reported, less those of instances that the child does not report yet. Candidates are kept
+ * between rounds, and only those of changed children are computed again.
+ *
+ * Invariants:
+ *  B1. A round begins with the present state of every candidate. Placements of an earlier round
+ *      that were not committed are undone. A child becomes silent only when time passes.
+ *  B3. If exactly the proposed placements of a child are committed, in their order and with nothing
+ *      in between, its candidate is kept and not computed again.
+ */
+import { assert, must } from '../../../core/base/assert.ts';
+import type { Summary } from '../../../core/model/messages/summary.ts';
+import { isSilent } from '../../../core/orchestrator/children/failure-detection.ts';
+import { summaryOf } from '../../../core/orchestrator/children/node-labels.ts';
+import type { Observations } from '../../../core/orchestrator/children/observations.ts';
+import type { ObservedChild } from '../../../core/orchestrator/children/observed-child.ts';
+import type { ChildState, InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { Candidate } from '../../../core/placement/requirement.ts';
+import { reserveDemand } from '../../../core/placement/scoring.ts';
+import type { DemandCache, PlacementDemand } from './demands.ts';
+
+/**
+ * The capacity of one child. It is valid until the summary, a version or a flag of the child
+ * changes.
+ */
+interface ChildCapacity {
+  readonly summary: Summary;
+  readonly linkVersion: number;
+  readonly memberVersion: number;
+  /** Instances that are stopping still count, because they hold their host ports. */
+  readonly instances: number;
+  readonly candidate: Candidate;
+}
+
+interface TentativePlacement {
+  readonly instance: string;
+  readonly demanded: PlacementDemand;
+}
+
+export class Candidates {
+  readonly #state: OrchestratorState;
+  readonly #observed: Observations;
+  readonly #demands: DemandCache;
+  readonly #known = new Map<string, ChildCapacity>();
+  /** The candidates after the placements of this round. Their `instancesOfService` is 0. */
+  readonly #candidates = new Map<string, Candidate>();
+  /** The candidates that are not `connected`. They are few, so a look-up is fast. */
+  readonly #disconnected = new Set<string>();
+  /** The placements of this round by child, in order. They may not be committed. */
+  readonly #given = new Map<string, TentativePlacement[]>();
+  /** Children that may have changed. Null: all of them. */
+  #touched: Set<string> | null = null;
+  #changes: string[] = [];
+  #nowMs = 0;
+
+  constructor(state: OrchestratorState, observed: Observations, demands: DemandCache) {
+    this.#state = state;
+    this.#observed = observed;
+    this.#demands = demands;
+  }
+
+  get size(): number {
+    return this.#candidates.size;
+  }
+
+  /** The children whose candidates have changed, in order. */
+  get changes(): readonly string[] {
+    return this.#changes;
+  }
+
+  get(child: string): Candidate | undefined {
+    return this.#candidates.get(child);
+  }
+
+  all(): Iterable<Candidate> {
+    return this.#candidates.values();
+  }
+
+  names(): string[] {
+    return [...this.#candidates.keys()];
+  }
+
+  reset(): void {
+    this.#known.clear();
+    this.#candidates.clear();
+    this.#disconnected.clear();
+    this.#given.clear();
+    this.#changes = [];
+    this.touchAll(0);
+  }
+
+  touch(child: string): void {
+    this.#touched?.add(child);
+  }
+
+  touchAll(nowMs: number): void {
+    this.#touched = null;
+    this.#nowMs = nowMs;
+  }
+
+  /** Silence begins because of the time alone. All other changes of a child call `touch`. */
+  timePassed(nowMs: number): void {
+    this.#nowMs = nowMs;
+    if (this.#touched === null) return;
+    for (const [name, link] of this.#observed.children) {
+      const hasChanged = this.#isConnected(link) === this.#disconnected.has(name);
+      if (hasChanged && this.#candidates.has(name)) this.#touched.add(name);
+    }
+  }
+
+  forgetChanges(): void {
+    this.#changes = [];
+  }
+
+  /**
+   * B1. Called at the beginning of a round. Looks at `limit` children at most, and returns whether
+   * all candidates are up to date.
+   */
+  refresh(limit = Number.POSITIVE_INFINITY): boolean {
+    this.#touched ??= new Set([...this.#state.children.keys(), ...this.#candidates.keys()]);
+    const touched = this.#touched;
+    for (const name of this.#given.keys()) touched.add(name);
+    let count = 0;
+    for (const name of touched) {
+      if (++count > limit) return false;
+      this.#refreshOne(name);
+      this.#given.delete(name);
+      touched.delete(name);
+    }
+    return true;
+  }
+
+  give(child: string, given: TentativePlacement, left: Summary): void {
+    const candidate = must(this.#candidates.get(child), `candidate ${child}`);
+    const { hostPorts } = given.demanded.demand;
+    const usedHostPorts =
+      hostPorts.length === 0
+        ? candidate.usedHostPorts
+        : new Set([...(candidate.usedHostPorts ?? []), ...hostPorts]);
+    const before = this.#given.get(child);
+    if (before) before.push(given);
+    else this.#given.set(child, [given]);
+    this.#changed({ ...candidate, summary: left, usedHostPorts });
+  }
+
+  #refreshOne(name: string): void {
+    const member = this.#state.children.get(name);
+    const link = this.#observed.children.get(name);
+    const before = this.#candidates.get(name);
+    const summary = member && link && summaryOf(member, link);
+    if (!member || member.record.isFree || !link || !summary) {
+      if (before) this.#drop(name);
+      return;
+    }
+    const known = this.#known.get(name);
+    const isFresh =
+      known?.summary === summary &&
+      known.linkVersion === link.version &&
+      known.memberVersion === member.version &&
+      known.instances === this.#state.countOn(name);
+    const connected = this.#isConnected(link);
+    const cordoned = member.cordoned || member.draining;
+    const same =
+      before?.connected === connected &&
+      before.cordoned === cordoned &&
+      before.kind === member.record.kind;
+    const given = this.#given.get(name);
+    if (isFresh && same && !given) return;
+    if (given && known && before && same && this.#isCommitted(given, known, member, link)) {
+      this.#know(member, link, summary, before); // B3
+      return;
+    }
+    const { candidate } = isFresh ? known : this.#learn(member, link, summary);
+    if (connected) this.#disconnected.delete(name);
+    else this.#disconnected.add(name);
+    this.#changed({ ...candidate, connected, cordoned });
+  }
+
+  #isConnected(link: ObservedChild): boolean {
+    return link.session !== null && !isSilent(link, this.#nowMs);
+  }
+
+  #changed(candidate: Candidate): void {
+    this.#candidates.set(candidate.name, candidate);
+    this.#changes.push(candidate.name);
+  }
+
+  #drop(name: string): void {
+    this.#candidates.delete(name);
+    this.#disconnected.delete(name);
+    this.#known.delete(name);
+    this.#changes.push(name);
+  }
+
+  /** B3. */
+  #isCommitted(
+    given: readonly TentativePlacement[],
+    known: ChildCapacity,
+    member: ChildState,
+    link: ObservedChild,
+  ): boolean {
+    if (known.summary !== summaryOf(member, link) || known.linkVersion !== link.version)
+      return false;
+    const added = addedSince(known, member, this.#state.instancesOn(member.record.name));
+    if (added?.length !== given.length) return false;
+    return given.every(({ instance, demanded }, at) => {
+      const record = must(added[at], 'as many');
+      return record.id === instance && this.#demands.of(this.#state.specOf(record)) === demanded;
+    });
+  }
+
+  #learn(member: ChildState, link: ObservedChild, summary: Summary): ChildCapacity {
+    const { name, kind } = member.record;
+    const all = this.#state.instancesOn(name);
+    const before = this.#known.get(name);
+    const added =
+      before && before.summary === summary && before.linkVersion === link.version
+        ? addedSince(before, member, all)
+        : null;
+    const usedHostPorts = new Set(added ? before?.candidate.usedHostPorts : []);
+    const blank: Candidate = {
+      name,
+      kind,
+      summary,
+      connected: true,
+      cordoned: false,
+      instancesOfService: 0,
+      software: link.software,
+      usedHostPorts,
+    };
+    let left = (added && before?.candidate.summary) ?? summary;
+    for (const instance of added ?? all) {
+      const spec = this.#state.specOf(instance);
+      for (const port of spec.ports)
+        if (kind === 'node' && port.hostPort !== undefined)
+          usedHostPorts.add(`${port.protocol}/${port.hostPort}`);
+      const shown = instance.leaving !== null || instance.since <= link.version;
+      if (!shown) left = reserveDemand(this.#demands.of(spec).demand, { ...blank, summary: left });
+    }
+    return this.#know(member, link, summary, { ...blank, summary: left });
+  }
+
+  #know(
+    { record: { name }, version }: ChildState,
+    link: ObservedChild,
+    summary: Summary,
+    candidate: Candidate,
+  ): ChildCapacity {
+    const instances = this.#state.countOn(name);
+    const known = {
+      summary,
+      linkVersion: link.version,
+      memberVersion: version,
+      instances,
+      candidate,
+    };
+    this.#known.set(name, known);
+    return known;
+  }
+
+  /** B1, for simulation and tests: a candidate that would not be computed again is up to date. */
+  assertFresh(): void {
+    const touched = this.#touched;
+    if (touched === null) return;
+    const anew = new Candidates(this.#state, this.#observed, this.#demands);
+    anew.touchAll(this.#nowMs);
+    anew.refresh();
+    for (const name of new Set([...this.#candidates.keys(), ...anew.#candidates.keys()])) {
+      if (touched.has(name) || this.#given.has(name)) continue;
+      const [kept, found] = [this.get(name), anew.get(name)];
+      if (isSame(kept, found)) continue;
+      assert(
+        textOf(kept) === textOf(found),
+        `B1: ${name} is kept as ${textOf(kept)} and would be found as ${textOf(found)}`,
+      );
+    }
+  }
+}
+
+/** A quick comparison. Candidates that it calls different may still be equal. */
+function isSame(a: Candidate | undefined, b: Candidate | undefined): boolean {
+  if (!a || !b) return a === b;
+  const hasPorts = (a.usedHostPorts?.size ?? 0) + (b.usedHostPorts?.size ?? 0) > 0;
+  return (
+    a.summary === b.summary &&
+    a.connected === b.connected &&
+    a.cordoned === b.cordoned &&
+    a.kind === b.kind &&
+    !hasPorts
+  );
+}
+
+/** The host ports of a cluster do not matter. */
+function textOf(candidate: Candidate | undefined): string {
+  if (!candidate) return 'none';
+  const { usedHostPorts = [] } = candidate;
+  return JSON.stringify({
+    ...candidate,
+    usedHostPorts: candidate.kind === 'node' ? [...usedHostPorts].sort() : [],
+  });
+}
+
+/**
+ * The instances that the child was assigned since then, if nothing else has changed. Otherwise
+ * null. Each change has a version of its own (S3), so it is enough to compare the number of new
+ * instances with the number of new versions.
+ */
+function addedSince(
+  before: ChildCapacity,
+  member: ChildState,
+  all: readonly InstanceRecord[],
+): readonly InstanceRecord[] | null {
+  const added = all.filter(
+    ({ since, leaving }) => leaving === null && since > before.memberVersion,
+  );
+  const came = all.length - before.instances;
+  return came === added.length && came === member.version - before.memberVersion ? added : null;
+}

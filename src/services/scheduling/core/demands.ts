@@ -1,0 +1,73 @@
+/** Turns the specs of services into demands for placement, once for all instances of a service. */
+import type {
+  PlacementPolicyName,
+  Position,
+  ServiceSpec,
+} from '../../../core/model/spec/service.ts';
+import type { Addition, MigrationTarget } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { type Demand, demandOf, type Requirement } from '../../../core/placement/requirement.ts';
+
+export interface PlacementDemand {
+  readonly policy: PlacementPolicyName;
+  /** Whether the service or the instance needs this policy. If not, it is the default. */
+  readonly isOwnPolicy: boolean;
+  /** The same for all services with equal demands. Ties are settled by it (B2). */
+  readonly text: string;
+  readonly demand: Demand;
+}
+
+/** Where one instance has to run, unlike the others of its service. */
+interface PlaceOfInstance {
+  readonly target?: MigrationTarget | null;
+  readonly addition?: Addition | undefined;
+}
+
+export class DemandCache {
+  readonly #state: OrchestratorState;
+  readonly #defaultPolicy: PlacementPolicyName;
+  readonly #known = new WeakMap<ServiceSpec, PlacementDemand>();
+
+  /** `policy`: for services that name none. */
+  constructor(state: OrchestratorState, policy: PlacementPolicyName) {
+    this.#state = state;
+    this.#defaultPolicy = policy;
+  }
+
+  /** Returns the same object for the same spec, unless the spec names a node: nodes come and go. */
+  of(spec: ServiceSpec, place: PlaceOfInstance = {}): PlacementDemand {
+    const near = place.addition?.near ?? null;
+    const isLasting = !place.target && near === null && spec.placement.node === undefined;
+    const known = isLasting ? this.#known.get(spec) : undefined;
+    if (known) return known;
+    const ownPolicy = near ? 'nearest' : spec.placement.policy;
+    const policy = ownPolicy ?? this.#defaultPolicy;
+    const demand = demandOf(this.requirementOf(spec, place));
+    const text = `${policy} ${JSON.stringify({ ...demand, exclude: undefined, constraints: undefined })}`;
+    const isOwnPolicy = ownPolicy !== undefined;
+    const demanded = { policy, isOwnPolicy, text, demand: { ...demand, tieBreaker: text } };
+    if (isLasting) this.#known.set(spec, demanded);
+    return demanded;
+  }
+
+  requirementOf(spec: ServiceSpec, { target, addition }: PlaceOfInstance = {}): Requirement {
+    const placement = {
+      ...spec.placement,
+      ...(target?.cluster ? { cluster: target.cluster } : {}),
+      ...(target?.node ? { node: target.node } : {}),
+      ...(addition?.near ? nearPlacement(spec, addition.near, addition.withinKm) : {}),
+    };
+    const isNodeHere = this.#state.children.get(placement.node ?? '')?.record.kind === 'node';
+    return { spec: { ...spec, placement }, tieBreaker: '', inside: [this.#state.name], isNodeHere };
+  }
+}
+
+/** The user's own area, if there is one, stays. */
+function nearPlacement(
+  { placement }: ServiceSpec,
+  near: Position,
+  radiusKm: number | null,
+): Pick<ServiceSpec['placement'], 'near' | 'area'> {
+  const area = placement.area ?? (radiusKm === null ? undefined : { ...near, radiusKm });
+  return { near, area };
+}

@@ -1,0 +1,202 @@
+/**
+ * The scores of the operator's policy module: asks for them, keeps them, and knows which services
+ * wait for them (ADR 0040).
+ *
+ * Invariants:
+ *  PM1. One question is open at a time. Services take turns.
+ *  PM2. Scores are used for the same candidates only, and expire. If a candidate has changed, they
+ *       are used only while they are new and no instance was placed since the question.
+ *  PM3. No placement waits for a module that is down. It is asked again after a pause.
+ *  PM4. A failure causes an event, and repeated failures cause few.
+ */
+import { must } from '../../../core/base/assert.ts';
+import { backOffMs } from '../../../core/base/back-off.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { TokenBucket } from '../../../core/base/token-bucket.ts';
+import type {
+  PolicyAnswer,
+  PolicyQuestion,
+  PolicyScores,
+} from '../../../core/model/policy-module.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+
+const NEW_MS = 5_000;
+/** The operator may edit the module, and the module may ask another program. */
+const EXPIRY_MS = 30_000;
+const RETRY_MIN_MS = 5_000;
+const RETRY_MAX_MS = 60_000;
+/** The same problem causes one event in this time. */
+const REPEAT_EVENT_MS = 600_000;
+const SUBJECT = 'policy-module';
+
+interface AskedQuestion {
+  /** The same for questions about the same service and the same names of candidates. */
+  readonly topic: string;
+  readonly hash: string;
+  /** How many instances were placed before the question. */
+  readonly placements: number;
+}
+
+interface KeptAnswer extends AskedQuestion {
+  /** Null: the module has failed. */
+  readonly scores: PolicyScores | null;
+  readonly atMs: number;
+}
+
+interface ModuleOutage {
+  readonly failures: number;
+  readonly sinceMs: number;
+}
+
+export class ModuleScores {
+  readonly #context: OrchestratorContext;
+  /** By topic, the oldest first. */
+  readonly #answers = new Map<string, KeptAnswer>();
+  /** `service`: null for a retry, for which no service waits. */
+  #open: (AskedQuestion & { readonly service: string | null }) | null = null;
+  /** The service whose answer has arrived. */
+  #answered: string | null = null;
+  /** The services that wait for their turn to ask, in order. */
+  readonly #queue = new Set<string>();
+  #turn: string | null = null;
+  /** Services that have used scores of changed candidates. They may need another answer. */
+  readonly #outdated = new Set<string>();
+  /** Services for which the module has excluded all candidates, and since when. */
+  readonly #excludedAtMs = new Map<string, number>();
+  #outage: ModuleOutage | null = null;
+  #lastQuestion: PolicyQuestion | null = null;
+  #placedInRound = 0;
+  readonly #warnings = new TokenBucket({ burst: 5, oneEachMs: 60_000, nowMs: 0 });
+  /** The messages of warnings since the last outage has ended, and their times. */
+  readonly #warnedAtMs = new Map<string, number>();
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+  }
+
+  beginRound(): void {
+    this.#placedInRound = 0;
+  }
+
+  notePlacement(): void {
+    this.#placedInRound += 1;
+  }
+
+  /** The service is due again when its scores have expired. */
+  noteExclusion(service: string): void {
+    if (!this.#excludedAtMs.has(service)) this.#excludedAtMs.set(service, this.#context.nowMs);
+  }
+
+  isWaiting(service: string): boolean {
+    return this.#open?.service === service || this.#queue.has(service);
+  }
+
+  /** The services that can go on now. */
+  get due(): readonly string[] {
+    if (this.#open?.service) return [];
+    return this.#answered === null ? [...this.#queue] : [this.#answered, ...this.#queue];
+  }
+
+  /** PM1. Yields the due services, until one of them has asked. */
+  *turns(): Iterable<string> {
+    for (const service of new Set(this.due)) {
+      if (this.#open?.service) return;
+      this.#turn = service === this.#answered ? null : service;
+      this.#answered = null;
+      this.#queue.delete(service);
+      yield service;
+    }
+  }
+
+  /** Null: the built-in policy decides. `awaited`: the service is due when it can go on. */
+  scoresFor(service: string, question: PolicyQuestion): PolicyScores | null | 'awaited' {
+    this.#lastQuestion = question;
+    if (this.#outage) return null; // PM3
+    if (this.isWaiting(service)) return 'awaited';
+    const asked = this.#identify(question);
+    const kept = this.#answers.get(asked.topic);
+    const ageMs = Math.abs(this.#context.nowMs - (kept?.atMs ?? 0));
+    const isNew = kept && ageMs < NEW_MS;
+    const isValid = isNew || (kept?.scores && ageMs < EXPIRY_MS);
+    if (kept?.hash === asked.hash && isValid) return kept.scores;
+    if (isNew && kept.placements === asked.placements) {
+      this.#outdated.add(service);
+      return kept.scores; // PM2
+    }
+    const isItsTurn = this.#queue.size === 0 || this.#turn === service;
+    if (this.#open === null && isItsTurn) this.#ask(service, question, asked);
+    else this.#queue.add(service);
+    return 'awaited';
+  }
+
+  answered(answer: PolicyAnswer): void {
+    const { service, ...asked } = must(this.#open, 'an open question');
+    const { nowMs } = this.#context;
+    this.#open = null;
+    if (service !== null) this.#answered = service;
+    const isDown = !answer.ok && answer.error.isDown;
+    if (this.#outage && !isDown) this.#endOutage();
+    if (!answer.ok) this.#warn(answer.error.problem);
+    if (isDown) {
+      this.#outage = { failures: (this.#outage?.failures ?? 0) + 1, sinceMs: nowMs };
+      // The built-in policy may find a place for instances that the module has excluded everywhere.
+      this.#context.feed.capacityFreed();
+      return;
+    }
+    this.#answers.delete(asked.topic);
+    const scores = answer.ok ? answer.value : null;
+    this.#answers.set(asked.topic, { ...asked, scores, atMs: nowMs });
+    const [oldest] = this.#answers.keys();
+    if (oldest !== undefined && this.#answers.size > limits.policyModuleAnswers)
+      this.#answers.delete(oldest);
+  }
+
+  timePassed(): void {
+    const { feed, nowMs, state } = this.#context;
+    for (const [service, atMs] of this.#excludedAtMs) {
+      if (Math.abs(nowMs - atMs) < EXPIRY_MS) continue;
+      this.#excludedAtMs.delete(service);
+      this.#outdated.add(service);
+    }
+    for (const service of this.#outdated) if (state.services.has(service)) feed.serviceDue(service);
+    this.#outdated.clear();
+    if (!this.#outage || this.#open || !this.#lastQuestion) return;
+    const pauseMs = backOffMs(this.#outage.failures - 1, RETRY_MIN_MS, RETRY_MAX_MS);
+    if (Math.abs(nowMs - this.#outage.sinceMs) >= pauseMs)
+      this.#ask(null, this.#lastQuestion, this.#identify(this.#lastQuestion));
+  }
+
+  #identify(question: PolicyQuestion): AskedQuestion {
+    const { init, state } = this.#context;
+    const names = question.candidates.map(({ name }) => name);
+    return {
+      topic: init.hash(JSON.stringify([question.service, names])),
+      hash: init.hash(JSON.stringify(question)),
+      placements: state.decisions.tip.number + this.#placedInRound,
+    };
+  }
+
+  #ask(service: string | null, question: PolicyQuestion, asked: AskedQuestion): void {
+    this.#open = { ...asked, service };
+    this.#turn = null;
+    this.#context.emit({ type: 'askPolicyModule', question });
+  }
+
+  #endOutage(): void {
+    this.#outage = null;
+    if (this.#warnedAtMs.size === 0) return;
+    this.#warnedAtMs.clear();
+    this.#context.addEvent({ level: 'info', subject: SUBJECT, message: 'answers again' });
+  }
+
+  /** PM4. */
+  #warn(problem: string): void {
+    const { nowMs } = this.#context;
+    for (const [known, atMs] of this.#warnedAtMs)
+      if (Math.abs(nowMs - atMs) > REPEAT_EVENT_MS) this.#warnedAtMs.delete(known);
+    if (this.#warnedAtMs.has(problem) || !this.#warnings.take(nowMs)) return;
+    this.#warnedAtMs.set(problem, nowMs);
+    const message = `${problem}; the built-in policy decides`;
+    this.#context.addEvent({ level: 'warning', subject: SUBJECT, message });
+  }
+}

@@ -1,0 +1,121 @@
+/** Which instances `tendril rebalance` may move, and why the others stay (ADR 0040). */
+
+import { must } from '../../../core/base/assert.ts';
+import { ok, type Result } from '../../../core/base/result.ts';
+import type { RequestRefusal } from '../../../core/model/requests.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { describeStateKind } from '../../../core/model/spec/volume.ts';
+import type { RebalancePlan, RebalanceRequest } from '../../../core/model/views/rebalance.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import { refuseRequest } from '../../../core/orchestrator/state/request-handler.ts';
+import { nameWithOwner } from '../../../core/orchestrator/state/state.ts';
+import type { MovableInstances, RebalanceInput } from '../../../core/placement/rebalance.ts';
+import { presentVersion } from '../../rollouts/core/versions.ts';
+import { isBoundToData } from '../../volumes/core/shared-folders.ts';
+import { describeService } from './module-placer.ts';
+import type { Placer } from './placer.ts';
+
+export type RebalanceSurvey = Result<
+  RebalanceInput & Pick<RebalancePlan, 'skipped'>,
+  RequestRefusal
+>;
+
+export function surveyForRebalance(
+  context: OrchestratorContext,
+  placer: Placer,
+  { maxMoves, service: wanted }: RebalanceRequest,
+  nowMs: number,
+): RebalanceSurvey {
+  const { state } = context;
+  const services = [...state.services.values()].filter(
+    ({ deleting, service }) => !deleting && (wanted === undefined || service === wanted),
+  );
+  if (wanted !== undefined && services.length === 0)
+    return refuseRequest('not_found', `service ${wanted}`);
+  // A moving instance reserves room on two children, so a plan would move others for nothing.
+  const moving = [...state.instances.values()].find(
+    (one) => isPresent(context, one) && (one.move !== null || one.leaving === 'migrating'),
+  );
+  if (moving)
+    return refuseRequest('conflict', `instance ${moving.id} is still moving; try again afterwards`);
+  const candidates = placer.candidatesAt(nowMs);
+  const movable: MovableInstances[] = [];
+  const skipped: RebalancePlan['skipped'] = [];
+  for (const name of new Set(services.map(nameWithOwner))) {
+    const alike = state.servicesAlike(name);
+    const reason = reasonToStay(context, placer, alike);
+    if (reason === null) movable.push(...groupByDemand(context, placer, alike));
+    else skipped.push({ service: must(alike[0], name).service, reason });
+  }
+  return ok({ candidates, movable, skipped, maxMoves, hasModule: placer.module !== null });
+}
+
+/** `alike`: in a cluster, each instance of the parent is a service. Null: they may move. */
+function reasonToStay(
+  context: OrchestratorContext,
+  placer: Placer,
+  alike: readonly ServiceRecord[],
+): string | null {
+  const isSettled = (instance: InstanceRecord) =>
+    instance.leaving === null && context.observations.isReady(instance);
+  for (const service of alike) {
+    const instances = presentInstances(context, service);
+    const reason = reasonOfSpec(specOf(service));
+    if (reason !== null) return reason;
+    if (placer.isBoundByNear(service)) return 'has to stay near another service';
+    if (instances.some((one) => isBoundToData(context.state, one)))
+      return `has ${describeStateKind(specOf(service))}`;
+    if (instances.some(({ generation }) => generation !== service.generation))
+      return 'is being updated';
+    if (instances.length !== service.replicas || !instances.every(isSettled))
+      return 'has instances that are not ready';
+    if (presentVersion(service)?.outcome === 'open') return 'has a version that is not proven yet';
+  }
+  return null;
+}
+
+function reasonOfSpec({ replicas, selfOrganising, update }: ServiceSpec): string | null {
+  if (typeof replicas === 'string') return `runs once ${replicas.replace('-', ' ')}`;
+  if (selfOrganising) return 'follows its users';
+  // A migration runs the old and the new instance at the same time.
+  const isExclusive = update.order === 'stop-first' || update.strategy === 'recreate';
+  return isExclusive ? 'stops an old instance before it starts a new one' : null;
+}
+
+function groupByDemand(
+  context: OrchestratorContext,
+  placer: Placer,
+  alike: readonly ServiceRecord[],
+): Iterable<MovableInstances> {
+  const groups = new Map<string, MovableInstances>();
+  for (const service of alike) {
+    const demanded = placer.demandOf(specOf(service));
+    const { demand, policy, text } = demanded;
+    const instances = [
+      ...(groups.get(text)?.instances ?? []),
+      ...presentInstances(context, service).map(({ id, child }) => ({
+        id,
+        child: must(child, id),
+      })),
+    ];
+    groups.set(text, { service: describeService(service, demanded), demand, policy, instances });
+  }
+  return groups.values();
+}
+
+function presentInstances(context: OrchestratorContext, { key }: ServiceRecord): InstanceRecord[] {
+  return context.state.instancesOf(key).filter((instance) => isPresent(context, instance));
+}
+
+/** The records on a dead child stay until it returns. They must not prevent rebalancing. */
+function isPresent(
+  { observations }: OrchestratorContext,
+  { child, leaving, lost }: InstanceRecord,
+): boolean {
+  return !lost && (leaving === null || observations.hasSession(child ?? ''));
+}
+
+function specOf({ generation, specs }: ServiceRecord): ServiceSpec {
+  return must(specs.get(generation), 'present spec');
+}

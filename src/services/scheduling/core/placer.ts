@@ -1,0 +1,363 @@
+/**
+ * Finds places for instances.
+ *
+ * Invariants:
+ *  B2. The same facts lead to the same choice. Ties are settled by a hash of the demand, and not by
+ *      what was ranked before.
+ */
+import { ok, type Result, refused } from '../../../core/base/result.ts';
+import { release } from '../../../core/capacity/reserve.ts';
+import { requirementOf } from '../../../core/capacity/vectors.ts';
+import { NO_ROOM } from '../../../core/model/messages/messages.ts';
+import type { PlacementPolicyName, ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { PlacementFacts } from '../../../core/model/views/decisions.ts';
+import type { RefusalView } from '../../../core/model/views/views.ts';
+import type { Observations } from '../../../core/orchestrator/children/observations.ts';
+import type { ChangeFeed } from '../../../core/orchestrator/state/change-feed.ts';
+import type {
+  Addition,
+  InstanceRecord,
+  ServiceRecord,
+} from '../../../core/orchestrator/state/records.ts';
+import { nameWithOwner, type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { StepBudget } from '../../../core/orchestrator/step-budget.ts';
+import { isLackOfRoom, suitsAvailableNode } from '../../../core/placement/explain.ts';
+import { POLICIES } from '../../../core/placement/policies.ts';
+import { type RankedChoice, Ranking } from '../../../core/placement/ranking.ts';
+import type { Candidate } from '../../../core/placement/requirement.ts';
+import { checkSatisfiable } from '../../../core/placement/satisfiable.ts';
+import { refusalsOf } from '../../../core/placement/scoring.ts';
+import { NearPlaces, type NearRequest } from '../../connections/core/near-places.ts';
+import type { DistantChildren } from '../../connections/core/near-uses.ts';
+import { OWN_NODES, PlaceFinder, type Places } from '../../reconcile/core/places.ts';
+import { VolumePlacer } from '../../volumes/core/volume-placer.ts';
+import { Candidates } from './candidates.ts';
+import { DemandCache, type PlacementDemand } from './demands.ts';
+import type { ModulePlacer } from './module-placer.ts';
+import { counted, RankingCache } from './ranking-cache.ts';
+
+/**
+ * After this many steps, one step does all the rest. A service with more demands than there are
+ * cached rankings would otherwise never be ready.
+ */
+const PREPARING_STEPS_MAX = 64;
+
+export interface PlacementRequest extends NearRequest {
+  /** See places.ts. Undefined: any child. */
+  readonly place?: string | undefined;
+  readonly addition?: Addition | undefined;
+}
+
+export interface PlacementResult {
+  readonly child: string;
+  readonly facts: PlacementFacts;
+}
+
+export class Placer {
+  /** Null: the operator has no policy module. */
+  readonly module: ModulePlacer | null;
+  readonly #state: OrchestratorState;
+  readonly #observed: Observations;
+  readonly #demands: DemandCache;
+  readonly #candidates: Candidates;
+  readonly #near: NearPlaces;
+  readonly #rankings: RankingCache;
+  /** By `nameWithOwner`, for policies that depend on the number of instances. */
+  readonly #counts = new Map<string, Map<string, number>>();
+  readonly #places = new PlaceFinder();
+  readonly #volumes: VolumePlacer;
+  readonly #budget: StepBudget;
+  #isPreparing = false;
+  /** For how many rounds in a row this service has waited. */
+  #prepared = { service: '', steps: 0 };
+  #isRefreshed = false;
+  #nowMs = 0;
+
+  constructor(
+    state: OrchestratorState,
+    observed: Observations,
+    init: { readonly policy: PlacementPolicyName },
+    module: ModulePlacer | null = null,
+    budget = new StepBudget(Number.POSITIVE_INFINITY),
+  ) {
+    this.#budget = budget;
+    this.module = module;
+    this.#state = state;
+    this.#volumes = new VolumePlacer(state);
+    this.#observed = observed;
+    this.#demands = new DemandCache(state, init.policy);
+    this.#candidates = new Candidates(state, observed, this.#demands);
+    this.#rankings = new RankingCache(this.#candidates);
+    this.#near = new NearPlaces(state, observed, this.#demands);
+  }
+
+  subscribeTo(feed: ChangeFeed): void {
+    this.#near.subscribeTo(feed);
+    feed.subscribe({
+      childChanged: (name) => this.touch(name),
+      childrenChanged: (nowMs) => this.touchAll(nowMs),
+      observationsReset: () => this.#reset(),
+    });
+  }
+
+  #reset(): void {
+    this.#candidates.reset();
+    this.#rankings.reset();
+    this.beginRound(0);
+  }
+
+  /** The child may have changed. */
+  touch(child: string): void {
+    this.#candidates.touch(child);
+  }
+
+  /** Any child may have changed. */
+  touchAll(nowMs: number): void {
+    this.#candidates.touchAll(nowMs);
+  }
+
+  timePassed(nowMs: number): void {
+    this.#candidates.timePassed(nowMs);
+    this.#rankings.timePassed(nowMs);
+    this.module?.scores.timePassed();
+  }
+
+  beginRound(nowMs: number): void {
+    this.#nowMs = nowMs;
+    if (!this.#isPreparing) this.#prepared.steps = 0;
+    this.#isRefreshed = this.#isPreparing = false;
+    this.#counts.clear();
+    this.#rankings.beginRound(nowMs);
+    this.#volumes.beginRound();
+    this.module?.scores.beginRound();
+    this.#near.beginRound(nowMs);
+  }
+
+  /** Whether this round finds no more places: candidates or a ranking need another step. */
+  get isPreparing(): boolean {
+    return this.#isPreparing;
+  }
+
+  #continueLater(service: string): Result<never, readonly RefusalView[]> {
+    const steps = this.#prepared.service === service ? this.#prepared.steps + 1 : 1;
+    this.#prepared = { service, steps };
+    this.#isPreparing = true;
+    this.#budget.continueLater();
+    return refused([]);
+  }
+
+  /** Adds the services that get their places together with one of these. */
+  addPartners(services: Set<string>): void {
+    this.#near.addPartners(services);
+  }
+
+  /**
+   * Finds a child for the instance, or the reasons why there is none. Each placement of a round
+   * takes into account those before it.
+   */
+  findPlace(
+    spec: ServiceSpec,
+    request: PlacementRequest,
+  ): Result<PlacementResult, readonly RefusalView[]> {
+    const found = this.#find(spec, request);
+    if (found.ok && this.#volumes.handles(spec, request))
+      this.#volumes.notePlace(spec, request, found.value.child);
+    return found;
+  }
+
+  #find(
+    spec: ServiceSpec,
+    request: PlacementRequest,
+  ): Result<PlacementResult, readonly RefusalView[]> {
+    if (this.#isPreparing) return refused([]);
+    const { service, steps } = this.#prepared;
+    const isOverdue = service === request.service && steps >= PREPARING_STEPS_MAX;
+    const limit = isOverdue ? Number.POSITIVE_INFINITY : this.#budget.records;
+    if (!this.#refresh(limit)) return this.#continueLater(request.service);
+    const near = this.#near.find(spec, request, this.#candidates.all());
+    if (!near.ok) return near;
+    const { child: place = request.place, distant, distantFromUsers } = near.value;
+    const exclude = this.#excludedFor(request, distant);
+    const demanded = this.#demands.of(spec, request);
+    if (this.#volumes.handles(spec, request)) {
+      const asked = { ...request, exclude, nearPlace: place, demand: demanded.demand };
+      const found = this.#volumes.find(spec, asked, this.#candidates.all(), (...among) =>
+        this.#findOnce(demanded, ...among),
+      );
+      if (found) return found;
+    }
+    if (distantFromUsers && distantFromUsers.size > 0) {
+      const found = this.#findOnce(demanded, request, new Map([...distantFromUsers, ...exclude]));
+      if (found.ok || near.value.waitsForRoom) return found;
+    }
+    if (place !== undefined || request.addition?.near || this.module)
+      return this.#findOnce(demanded, { ...request, place }, exclude);
+    const counts = POLICIES[demanded.policy].countsInstances
+      ? this.#countsOf(request.service)
+      : undefined;
+    const ranking = this.#rankings.rankingFor(demanded, limit, counts);
+    if (!ranking) return this.#continueLater(request.service);
+    const found = ranking.best(exclude);
+    if (!found)
+      return refused(this.#rankings.whyNot(demanded.text, { ...demanded.demand, exclude }));
+    this.#candidates.give(found.child, { instance: request.instance, demanded }, found.left);
+    counts?.set(found.child, (counts.get(found.child) ?? 0) + 1);
+    return ok({ child: found.child, facts: found.facts });
+  }
+
+  /** For a demand that no other instance has. `among`: only these children. Empty: all. */
+  #findOnce(
+    demanded: PlacementDemand,
+    { instance, place, service }: PlacementRequest,
+    exclude: ReadonlyMap<string, string>,
+    among: readonly string[] = [],
+  ): Result<PlacementResult, readonly RefusalView[]> {
+    const isAnywhere = place === undefined || place === OWN_NODES;
+    const all = isAnywhere
+      ? [...this.#candidates.all()]
+      : [this.#candidates.get(place) ?? []].flat();
+    const candidates = all.filter(
+      ({ kind, name }) =>
+        (place !== OWN_NODES || kind === 'node') && (among.length === 0 || among.includes(name)),
+    );
+    // The module has no say where the place is given: by volumes, a group, or `per-node`.
+    const isOpen = isAnywhere && among.length === 0;
+    const found =
+      this.module && isOpen
+        ? this.#chooseByModule(this.module, service, demanded, candidates, exclude)
+        : chooseByPolicy(demanded, candidates, exclude);
+    if (!found.ok) return found;
+    const { child, facts, left } = found.value;
+    this.#candidates.give(child, { instance, demanded }, left);
+    return ok({ child, facts });
+  }
+
+  #chooseByModule(
+    module: ModulePlacer,
+    service: string,
+    demanded: PlacementDemand,
+    candidates: readonly Candidate[],
+    exclude: ReadonlyMap<string, string>,
+  ): Result<RankedChoice, readonly RefusalView[]> {
+    const counts = this.#countsOf(service);
+    const withCounts = candidates.map((candidate) => counted(candidate, counts));
+    const found = module.choose(service, demanded, withCounts, exclude);
+    if (found.ok) counts.set(found.value.child, (counts.get(found.value.child) ?? 0) + 1);
+    return found;
+  }
+
+  placesOf(spec: ServiceSpec): Places {
+    this.#refresh();
+    const { children } = this.#state;
+    return this.#places.placesOf(spec, this.#demands.of(spec), children.values(), (child) =>
+      this.#candidates.get(child),
+    );
+  }
+
+  /**
+   * Checks whether the successor fits on the child of `old` once `old` has stopped. A summary does
+   * not say which node of a cluster runs `old`, so a cluster that only lacks room is asked, and
+   * checks for itself. Returns the facts for the decision record, if there are any.
+   */
+  findPlaceOf(
+    successor: InstanceRecord,
+    old: InstanceRecord,
+  ): Result<PlacementFacts | undefined, readonly RefusalView[]> {
+    this.#refresh();
+    const candidate = this.#candidates.get(old.child ?? '');
+    if (!candidate) return refused([]);
+    const { kind, name } = candidate;
+    const exclude = new Map<string, string>();
+    if (!this.#near.isNear(successor.service, candidate))
+      exclude.set(name, 'is not near the services that it uses');
+    for (const { child, reason } of this.#observed.refusalsOf(successor.id, this.#nowMs)) {
+      const wasBesideOld = kind === 'cluster' && reason.startsWith(NO_ROOM) && !successor.isStaging;
+      if (!wasBesideOld) exclude.set(child, `refused it: ${reason}`);
+    }
+    const oldSpec = this.#state.specOf(old);
+    const { hostPorts } = this.#demands.of(oldSpec).demand;
+    const usedHostPorts = new Set(
+      [...(candidate.usedHostPorts ?? [])].filter((port) => !hostPorts.includes(port)),
+    );
+    const summary =
+      kind === 'node' ? release(candidate.summary, requirementOf(oldSpec)) : candidate.summary;
+    const demanded = this.#demands.of(this.#state.specOf(successor), successor);
+    const found = chooseByPolicy(demanded, [{ ...candidate, usedHostPorts, summary }], exclude);
+    if (found.ok) return ok(found.value.facts);
+    const mayFit =
+      found.error.every(isLackOfRoom) && suitsAvailableNode(demanded.demand, candidate);
+    return kind === 'cluster' && mayFit ? ok(undefined) : found;
+  }
+
+  /** Whether any child could run the service with nothing else on it. If not, the reasons. */
+  checkSatisfiable(spec: ServiceSpec, nowMs: number): Result<null, readonly RefusalView[]> {
+    return checkSatisfiable(this.#demands.requirementOf(spec), this.candidatesAt(nowMs));
+  }
+
+  /** Outside a round. */
+  candidatesAt(nowMs: number): readonly Candidate[] {
+    this.beginRound(nowMs);
+    this.#refresh();
+    return [...this.#candidates.all()];
+  }
+
+  demandOf(spec: ServiceSpec): PlacementDemand {
+    return this.#demands.of(spec);
+  }
+
+  isBoundByNear(service: ServiceRecord): boolean {
+    return this.#near.isBound(service);
+  }
+
+  /** B1, for simulation and tests. */
+  assertFresh(): void {
+    this.#candidates.assertFresh();
+  }
+
+  /** Returns false if more than `limit` children have changed. */
+  #refresh(limit?: number): boolean {
+    if (this.#isRefreshed) return true;
+    this.#isRefreshed = this.#candidates.refresh(limit);
+    this.#rankings.forgetOldChanges();
+    return this.#isRefreshed;
+  }
+
+  #excludedFor(
+    { instance, avoid }: PlacementRequest,
+    distant: DistantChildren,
+  ): ReadonlyMap<string, string> {
+    const refusals = this.#observed.refusalsOf(instance, this.#nowMs);
+    if (refusals.length === 0 && avoid === null) return distant;
+    const exclude = new Map(distant);
+    for (const { child, reason } of refusals) exclude.set(child, `refused it: ${reason}`);
+    if (avoid !== null) exclude.set(avoid, 'is the place that it leaves');
+    return exclude;
+  }
+
+  #alike(serviceKey: string): string {
+    const service = this.#state.services.get(serviceKey);
+    return service ? nameWithOwner(service) : '';
+  }
+
+  #countsOf(serviceKey: string): Map<string, number> {
+    const alike = this.#alike(serviceKey);
+    const ready = this.#counts.get(alike);
+    if (ready) return ready;
+    const counts = new Map<string, number>();
+    for (const instance of this.#state.instancesAlike(serviceKey)) {
+      if (instance.leaving === null && instance.child !== null)
+        counts.set(instance.child, (counts.get(instance.child) ?? 0) + 1);
+    }
+    this.#counts.set(alike, counts);
+    return counts;
+  }
+}
+
+function chooseByPolicy(
+  { demand, policy }: PlacementDemand,
+  candidates: readonly Candidate[],
+  exclude: ReadonlyMap<string, string>,
+): Result<RankedChoice, readonly RefusalView[]> {
+  const found = Ranking.of(demand, policy, candidates).best(exclude);
+  return found ? ok(found) : refused(refusalsOf({ ...demand, exclude }, candidates));
+}

@@ -1,0 +1,176 @@
+/**
+ * One process that runs a policy module (ADR 0040). It gets lines of JSON on its standard input,
+ * and answers each with one line. The module can write any answer, so answers are not trusted.
+ */
+import type { ChildProcess } from 'node:child_process';
+import { withoutFiles } from '../../../adapters/native/linux/exec-chain.ts';
+import { idRange } from '../../../adapters/native/linux/service-user.ts';
+import { execute } from '../../../adapters/native/run.ts';
+import { must } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { ok, type Result, refused } from '../../../core/base/result.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+
+/** An id that owns no files, for machines without a range of generated ids. */
+const OVERFLOW_ID = 65_534;
+/** The kernel ends a module that loops after `tendril` was killed. */
+const CPU_SECONDS = 60;
+const LOGGED_CHARACTERS = 2_000;
+const MEMORY_KIB = limits.policyModuleMemoryBytes / 1024;
+/** The rest is for Node itself, and for buffers. */
+const HEAP_MIB = MEMORY_KIB / 1024 / 4;
+
+/**
+ * Answers go to descriptor 3, and all that the module prints goes to the standard error. The limit
+ * of the data segment also covers buffers, which are outside the heap of V8.
+ */
+const SHELL_SCRIPT = [
+  `ulimit -c 0; ulimit -t ${CPU_SECONDS}; ulimit -d ${MEMORY_KIB};`,
+  '{ echo 1000 > /proc/self/oom_score_adj; } 2> /dev/null; exec "$@" 3>&1 1>&2',
+].join(' ');
+
+/**
+ * The program around the module. The first line is the source, and each further line a question.
+ * It changes its user itself, because Node may be installed where only root can reach it.
+ */
+const HOST_PROGRAM = `
+import { writeFileSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+const id = Number(process.argv[1]);
+if (process.getuid() === 0) {
+  process.setgroups([]);
+  process.setgid(id);
+  process.setuid(id);
+}
+const reply = (answer) => writeFileSync(3, JSON.stringify(answer) + '\\n');
+const portable = (score) => (score === null || Number.isFinite(score) ? score : String(score));
+let score;
+async function load(source) {
+  const url = 'data:text/javascript,' + encodeURIComponent(source);
+  score = (await import(url)).default;
+  if (typeof score !== 'function') throw 'its default export is not a function';
+  return {};
+}
+async function ask({ service, candidates }) {
+  const scores = await score(service, candidates);
+  if (scores?.constructor === Array || typeof scores !== 'object' || scores === null) return {};
+  const entries = scores instanceof Map ? [...scores] : Object.entries(scores);
+  return { scores: entries.map(([name, value]) => [String(name), portable(value)]) };
+}
+reply({});
+for await (const line of createInterface({ input: process.stdin }))
+  await (score ? ask : load)(JSON.parse(line)).then(reply, (error) =>
+    reply({ error: String(error).replace(/data:text\\S*/g, 'the module') }));
+process.exit();
+`;
+
+export interface PolicyProcessComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** A line of the process, or why it has ended. */
+type ProcessReply = Result<string, string>;
+
+export class PolicyProcess {
+  readonly #components: PolicyProcessComponents;
+  readonly #child: ChildProcess;
+  #line = '';
+  /** Since the last request. */
+  #outputBytes = 0;
+  #loggedCharacters = 0;
+  #isOutOfMemory = false;
+  #ending: string | null = null;
+  #resolve: ((reply: ProcessReply) => void) | null = null;
+
+  /** Throws a CodedError if the process cannot be started. */
+  constructor(components: PolicyProcessComponents) {
+    this.#components = components;
+    this.#child = execute({ words: commandWords(), environment: {} }, ['pipe', 'pipe'], 'pipe');
+    this.#child.on('error', (error) => this.end(`cannot be started: ${error.message}`));
+    this.#child.on('close', (code, signal) => this.end(this.#exitReason(code, signal)));
+    this.#child.stdin?.on('error', () => undefined); // `close` follows with the reason
+    this.#child.stdout?.setEncoding('utf8').on('data', (text: string) => this.#answered(text));
+    this.#child.stderr?.setEncoding('utf8').on('data', (text: string) => this.#printed(text));
+  }
+
+  get hasEnded(): boolean {
+    return this.#ending !== null;
+  }
+
+  /** Call it first, right after the constructor. The start of Node is not the module's time. */
+  started(): Promise<ProcessReply> {
+    return this.#nextLine(limits.policyModuleStartMs);
+  }
+
+  /** One request at a time. */
+  request(value: unknown): Promise<ProcessReply> {
+    this.#outputBytes = this.#loggedCharacters = 0;
+    this.#child.stdin?.write(`${JSON.stringify(value)}\n`);
+    return this.#nextLine(limits.policyModuleTimeoutMs);
+  }
+
+  /** `reason` completes a sentence that begins with "the policy module". */
+  end(reason: string): void {
+    this.#ending ??= reason;
+    this.#child.kill('SIGKILL');
+    for (const stream of this.#child.stdio ?? []) stream?.destroy();
+    this.#resolve?.(refused(this.#ending));
+  }
+
+  async #nextLine(timeoutMs: number): Promise<ProcessReply> {
+    if (this.#ending !== null) return refused(this.#ending);
+    const cancel = this.#components.clock.startTimer(timeoutMs, () =>
+      this.end(`did not answer within ${timeoutMs / 1000} s`),
+    );
+    const reply = await new Promise<ProcessReply>((resolve) => {
+      this.#resolve = resolve;
+    });
+    this.#resolve = null;
+    cancel();
+    return reply;
+  }
+
+  #answered(text: string): void {
+    this.#count(text);
+    this.#line += text;
+    if (!text.endsWith('\n')) return;
+    this.#resolve?.(ok(this.#line));
+    this.#line = '';
+  }
+
+  #printed(text: string): void {
+    this.#count(text);
+    this.#isOutOfMemory ||= /out of memory|Last few GCs|bad_alloc/.test(text);
+    const output = text.slice(0, LOGGED_CHARACTERS - this.#loggedCharacters);
+    this.#loggedCharacters += output.length;
+    if (output !== '') this.#components.logger.debug({ output }, 'output of the policy module');
+  }
+
+  #count(text: string): void {
+    this.#outputBytes += Buffer.byteLength(text);
+    if (this.#outputBytes > limits.policyModuleOutputBytes)
+      this.end(`wrote more than ${limits.policyModuleOutputBytes / 2 ** 20} MiB`);
+  }
+
+  #exitReason(code: number | null, signal: string | null): string {
+    if (signal === null) return `exited with code ${code}`;
+    return this.#isOutOfMemory ? 'ran out of memory' : `was killed by ${signal}`;
+  }
+}
+
+/** The permission model denies files, child processes, threads and native code. */
+function commandWords(): readonly [string, ...string[]] {
+  const isStable = process.allowedNodeEnvironmentFlags.has('--permission');
+  // Later versions of Node also deny the network, where a module may ask an HTTP service.
+  const network = process.allowedNodeEnvironmentFlags.has('--allow-net') ? ['--allow-net'] : [];
+  const [shell, ...closing] = withoutFiles();
+  return [
+    must(shell, 'a shell'),
+    ...[...closing, '/bin/sh', '-c', SHELL_SCRIPT, 'sh', process.execPath],
+    ...[isStable ? '--permission' : '--experimental-permission', ...network, '--no-warnings'],
+    `--max-old-space-size=${HEAP_MIB}`,
+    ...['--input-type=module', '-e', HOST_PROGRAM, String(idRange()?.first ?? OVERFLOW_ID)],
+  ];
+}

@@ -1,0 +1,92 @@
+/** The part of `tendril describe service` about the users of a self-organising service. */
+
+import { formatTime } from '../../../cli/output/age.ts';
+import { formatTable } from '../../../cli/output/table.ts';
+import { printable } from '../../../cli/shell.ts';
+import type { CapacityGrid, ServiceUsersView } from '../../../core/model/spec/self-organising.ts';
+
+const MOVES_SHOWN = 10;
+
+/** Titles with their texts. */
+export function userSections(view: ServiceUsersView): (readonly [title: string, text: string])[] {
+  const { grid, groups, instances, moves, siblings } = view;
+  return [
+    ['Use of its machines', instances.length === 0 ? 'none yet\n' : formatUse(instances)],
+    ['Where it runs', instances.length === 0 ? 'nowhere now\n' : formatGrid(grid)],
+    ...(siblings && siblings.cells.length > 0
+      ? [['At other sites', formatGrid(siblings)] as const]
+      : []),
+    ['Users with long round trips', groups.length === 0 ? 'none\n' : formatGroups(groups)],
+    [
+      moves.length > MOVES_SHOWN ? `Moved users (last ${MOVES_SHOWN})` : 'Moved users',
+      moves.length === 0 ? 'none\n' : formatMoves(moves.slice(-MOVES_SHOWN)),
+    ],
+  ];
+}
+
+function formatUse(instances: ServiceUsersView['instances']): string {
+  return formatTable({
+    head: ['INSTANCE', 'NODE', 'CPU', 'MEMORY', 'DISK', 'GPU', 'COPIES', 'STATE'],
+    rows: instances.map(
+      ({
+        copies,
+        id,
+        isIdle,
+        mostCopies,
+        node,
+        overload,
+        resources: { cpu, disk, gpu, memory },
+      }) => [
+        id,
+        printable(node),
+        ...[cpu, memory, disk, gpu].map((used) => (used === undefined ? '' : `${used}%`)),
+        mostCopies > 1 ? `${copies} of ${mostCopies}` : '',
+        overload ? `lacks ${overload}` : isIdle ? 'idle' : '',
+      ],
+    ),
+  });
+}
+
+/** The free resources are the mean of the instances in the cell. */
+function formatGrid({ cells }: CapacityGrid): string {
+  if (cells.length === 0) return 'no instance has a position: tendril up --position LAT,LON\n';
+  return formatTable({
+    head: ['POSITION', 'INSTANCES', 'FREE CPU', 'FREE MEMORY', 'ADDRESS'],
+    rows: cells.map(({ best, free, instances }) => [
+      formatPosition(best.position),
+      String(instances),
+      `${Math.round(free.cpu / instances)}%`,
+      `${Math.round(free.memory / instances)}%`,
+      printable(`${best.address}:${best.port}`),
+    ]),
+  });
+}
+
+function formatGroups(groups: ServiceUsersView['groups']): string {
+  return formatTable({
+    head: ['NETWORKS', 'USERS', 'ROUND TRIP', 'NEAR', 'INSTANCE'],
+    rows: groups.map(({ instance, latencyMs, networks, position, users }) => [
+      networks.length > 1 ? `${networks[0]} and ${networks.length - 1} more` : (networks[0] ?? ''),
+      String(users),
+      `${Math.round(latencyMs)} ms`,
+      formatPosition(position),
+      instance,
+    ]),
+  });
+}
+
+function formatMoves(moves: ServiceUsersView['moves']): string {
+  return formatTable({
+    head: ['TIME', 'NETWORK', 'FROM', 'TO'],
+    rows: moves.map(({ atMs, from, network, to }) => [
+      formatTime(atMs),
+      network,
+      from,
+      printable(to),
+    ]),
+  });
+}
+
+function formatPosition({ latitude, longitude }: { latitude: number; longitude: number }): string {
+  return `${latitude.toFixed(2)}, ${longitude.toFixed(2)}`;
+}

@@ -1,0 +1,115 @@
+/** Applies the decisions about the users of a self-organising service (self-organisation.ts). */
+import { must, unreachable } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { SelfOrganising } from '../../../core/model/spec/self-organising.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { Decision } from '../../../core/orchestrator/state/commands.ts';
+import {
+  type Addition,
+  type InstanceRecord,
+  NOT_BACK_MS,
+  type ServiceRecord,
+  type UserMove,
+} from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { reviseAssignment } from '../../reconcile/core/services.ts';
+import { noteAddition } from './additions.ts';
+
+export type UserDecision = Extract<Decision, { do: 'moveUsers' | 'setShare' | 'confirmShare' }>;
+
+export function applyUserDecision(
+  state: OrchestratorState,
+  decision: UserDecision,
+  atMs: number,
+  changes: Changes,
+): void {
+  if (decision.do === 'moveUsers') {
+    moveUsers(state, decision, atMs, changes);
+    return;
+  }
+  const instance = state.instances.get(decision.instance);
+  if (!instance || instance.leaving !== null) return;
+  switch (decision.do) {
+    case 'setShare': {
+      const { share: before = 1, unconfirmedShare = 0 } = instance;
+      const { share = Infinity } = decision;
+      const mayRun = Math.max(before, unconfirmedShare);
+      if (share < before) instance.reducedAtMs = atMs;
+      if (share > before) instance.raisedAtMs = atMs;
+      instance.share = decision.share;
+      instance.unconfirmedShare = mayRun > share ? mayRun : undefined;
+      reviseAssignment(state, instance, changes);
+      break;
+    }
+    case 'confirmShare':
+      instance.unconfirmedShare = undefined;
+      break;
+    default:
+      unreachable(decision);
+  }
+  changes.changedServices.add(instance.service);
+}
+
+function moveUsers(
+  state: OrchestratorState,
+  { from, networks, service: key, to, why }: Extract<Decision, { do: 'moveUsers' }>,
+  atMs: number,
+  changes: Changes,
+): void {
+  const service = state.services.get(key);
+  if (!service || service.deleting) return;
+  // Older moves say where the users must not go back to.
+  const kept = (service.moves ?? []).filter(
+    (move) => atMs - move.atMs < NOT_BACK_MS || !networks.includes(move.network),
+  );
+  const added = networks.map((network): UserMove => ({ network, from, to, atMs }));
+  service.moves = [...kept, ...added].slice(-limits.userMoves);
+  changes.changedServices.add(key);
+  const [first = '', ...others] = networks;
+  const who = others.length === 0 ? first : `${first} and ${others.length} other networks`;
+  changes.event(`service/${key}`, `users of ${who} move from ${from} to ${to}: ${why}`);
+}
+
+/** N1: `max` may have become smaller since the addition was decided. */
+export function exceedsMax(
+  { generation, replicas, specs }: ServiceRecord,
+  addition: Addition | undefined,
+): boolean {
+  if (addition === undefined || addition.cause === 'demand') return false;
+  return replicas >= (specs.get(generation)?.selfOrganising?.max ?? Number.POSITIVE_INFINITY);
+}
+
+/** N2: the service may have got a larger `min`, or a fixed number, since the end was decided. */
+export function isNeeded(state: OrchestratorState, { service: key }: InstanceRecord): boolean {
+  const { deleting, generation, replicas, specs } = must(state.services.get(key), `service ${key}`);
+  const { min = Number.POSITIVE_INFINITY } = specs.get(generation)?.selfOrganising ?? {};
+  return !deleting && replicas <= min;
+}
+
+/** The service wants one instance more than before. */
+export function countAddition(service: ServiceRecord, addition: Addition, atMs: number): void {
+  service.awaited = undefined;
+  if (addition.cause === 'demand') return; // `wakeService` has counted it already
+  service.replicas += 1;
+  if (addition.near) noteAddition(service, addition.near, atMs);
+}
+
+/** Users of an instance that ends go to its successor, or else to the nearest instance. */
+export function redirectUsers(
+  state: OrchestratorState,
+  { id, service: key }: InstanceRecord,
+): void {
+  const service = state.services.get(key);
+  if (!service?.moves) return;
+  const successor = state.successorOf(id);
+  const moves = service.moves.flatMap((move) => {
+    if (move.to !== id) return move;
+    return successor ? { ...move, to: successor.id } : [];
+  });
+  service.moves = moves.length > 0 ? moves : undefined;
+}
+
+/** The number of instances from `min` to `max` that is nearest to `replicas`. */
+export function clampReplicas({ max, min }: SelfOrganising, replicas: number): number {
+  return Math.min(Math.max(replicas, min), max);
+}

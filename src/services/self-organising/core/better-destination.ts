@@ -1,0 +1,61 @@
+/**
+ * Whether a destination promises a better service to a group of users than their present instance,
+ * and which destination is the best (VineIO, section 3.1.2). VineIO gives no rule for "promising".
+ * This one leads to the results of both of its experiments (sections 4.1.2 and 4.2.2).
+ */
+import { minBy } from '../../../core/base/collections/min-by.ts';
+import { distanceKm, type Point } from '../../../core/capacity/geo.ts';
+import type { UserGroup } from './groups.ts';
+
+/** A destination is clearly nearer if at least a fifth of the distance is saved ... */
+const NEARER_SHARE = 0.8;
+/** ... and at least this much. */
+const NEARER_KM = 1;
+/** Users this near to their instance have another problem than the distance. */
+const BESIDE_KM = 25;
+/** Light in fibre needs a millisecond for this distance and back. */
+const KM_PER_MS = 100;
+
+export interface LocatedDestination {
+  readonly position: Point;
+  /** The round trip that was measured between the destination and users of the same network. */
+  readonly measuredMs?: number | undefined;
+}
+
+/** `from`: the present instance of the group. Returns null if no destination promises more. */
+export function findBetterDestination<P extends LocatedDestination>(
+  group: Pick<UserGroup, 'position' | 'latencyMs'>,
+  from: Point,
+  destinations: readonly P[],
+): P | null {
+  const isFaster = ({ measuredMs = Number.POSITIVE_INFINITY }: P) =>
+    measuredMs <= group.latencyMs * NEARER_SHARE;
+  const measured = destinations.filter(isFaster);
+  if (measured.length > 0) return minBy(measured, ({ measuredMs = 0 }) => measuredMs);
+  const distanceOf = ({ position }: LocatedDestination) => distanceKm(group.position, position);
+  const presentKm = distanceKm(group.position, from);
+  const possible = destinations.filter(
+    (destination) =>
+      destination.measuredMs === undefined && distanceOf(destination) / KM_PER_MS < group.latencyMs,
+  );
+  const nearerKm = nearerRadiusKm(group.position, from);
+  const nearer = possible.filter((destination) => distanceOf(destination) <= nearerKm);
+  if (nearer.length > 0) return minBy(nearer, distanceOf);
+  return presentKm <= BESIDE_KM ? minBy(possible, distanceOf) : null;
+}
+
+/** The distance from the users within which a destination is clearly nearer. Negative: none is. */
+export function nearerRadiusKm(position: Point, from: Point): number {
+  const presentKm = distanceKm(position, from);
+  return Math.min(presentKm * NEARER_SHARE, presentKm - NEARER_KM);
+}
+
+/** The distance from the users within which a new instance would be a better destination. */
+export function searchRadiusKm(
+  { latencyMs, position }: Pick<UserGroup, 'position' | 'latencyMs'>,
+  from: Point,
+): number {
+  const presentKm = distanceKm(position, from);
+  const possibleKm = latencyMs * KM_PER_MS;
+  return presentKm <= BESIDE_KM ? possibleKm : Math.min(possibleKm, nearerRadiusKm(position, from));
+}

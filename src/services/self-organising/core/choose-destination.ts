@@ -1,0 +1,160 @@
+/**
+ * Chooses the instance of a service that a user gets (ADR 0024). All replicas choose the same one:
+ *
+ *   1. where the users of this network were moved to
+ *   2. the fastest one, if round trips from this network are known
+ *   3. the nearest one
+ *   4. any, but always the same one for the same network
+ *
+ * A user who reaches no instance gets a published port of the service.
+ */
+import { minBy } from '../../../core/base/collections/min-by.ts';
+import { isPrivateAddress, networkOf } from '../../../core/base/networks.ts';
+import { textHash } from '../../../core/base/text-hash.ts';
+import { distanceKm } from '../../../core/capacity/geo.ts';
+import type { Destination, ServiceDirectory } from '../../../core/model/spec/self-organising.ts';
+import type { Position } from '../../../core/model/spec/service.ts';
+
+export interface AskingUser {
+  readonly address: string;
+  /** Null: it is not known. */
+  readonly position: Position | null;
+}
+
+export interface ChosenDestination {
+  readonly destination: Destination;
+  /** For a person to read. */
+  readonly why: string;
+}
+
+/** Null if there is no destination, or none that `isSuitable`. */
+export function chooseDestination(
+  directory: ServiceDirectory,
+  user: AskingUser,
+  isSuitable: (destination: Destination) => boolean = () => true,
+): ChosenDestination | null {
+  const network = networkOf(user.address) ?? user.address;
+  const destinations = reachableDestinations(
+    directory.destinations.filter(isSuitable),
+    user.address,
+  );
+  const published = reachableDestinations(
+    (directory.published ?? []).filter(isSuitable),
+    user.address,
+  );
+  const canReach = ({ address }: Destination) =>
+    isPrivateAddress(user.address) || !isPrivateAddress(address);
+  if (!destinations.some(canReach) && (published.some(canReach) || destinations.length === 0))
+    return nearestPublished(published, user);
+  return (
+    movedTo(directory, destinations, network) ??
+    fastest(directory, destinations, network) ??
+    nearest(destinations, user, network) ??
+    any(destinations, user, network)
+  );
+}
+
+/**
+ * A private address is of no use on the Internet. It is the answer only if there is no public one:
+ * the user may be in the same network behind a public address.
+ */
+function reachableDestinations(
+  destinations: readonly Destination[],
+  user: string,
+): readonly Destination[] {
+  if (isPrivateAddress(user)) return destinations;
+  const publicOnes = destinations.filter(({ address }) => !isPrivateAddress(address));
+  return publicOnes.length > 0 ? publicOnes : destinations;
+}
+
+/** Of the replicas of one orchestrator, the first one is known to work. */
+function nearestPublished(
+  published: readonly Destination[],
+  user: AskingUser,
+): ChosenDestination | null {
+  const destination = minBy(published, ({ position }) =>
+    user.position && position ? distanceKm(user.position, position) : Number.MAX_VALUE,
+  );
+  return destination && { destination, why: 'published port: the user reaches no instance' };
+}
+
+function movedTo(
+  { moves, destinations: all }: ServiceDirectory,
+  destinations: readonly Destination[],
+  network: string,
+): ChosenDestination | null {
+  const move = moves.find((one) => one.network === network);
+  const destination = move && all[move.destination];
+  return destination && destinations.includes(destination)
+    ? { destination, why: 'users of this network were moved' }
+    : null;
+}
+
+function fastest(
+  { measured, destinations: all }: ServiceDirectory,
+  destinations: readonly Destination[],
+  network: string,
+): ChosenDestination | null {
+  let found: ChosenDestination | null = null;
+  let leastMs = Number.POSITIVE_INFINITY;
+  for (const { latencyMs, destination: at, network: from } of measured) {
+    const destination = all[at];
+    if (
+      from !== network ||
+      latencyMs >= leastMs ||
+      !destination ||
+      !destinations.includes(destination)
+    )
+      continue;
+    leastMs = latencyMs;
+    found = { destination, why: `fastest, ${Math.round(latencyMs)} ms` };
+  }
+  return found;
+}
+
+function nearest(
+  destinations: readonly Destination[],
+  { position }: AskingUser,
+  network: string,
+): ChosenDestination | null {
+  if (position === null) return null;
+  let found: Destination[] = [];
+  let leastKm = Number.POSITIVE_INFINITY;
+  for (const destination of destinations) {
+    const km = destination.position
+      ? distanceKm(position, destination.position)
+      : Number.POSITIVE_INFINITY;
+    if (km < leastKm) {
+      leastKm = km;
+      found = [destination];
+    } else if (km === leastKm && destination.position) found.push(destination);
+  }
+  const destination = sameForNetwork(found, network);
+  return destination && { destination, why: `nearest, ${Math.round(leastKm)} km` };
+}
+
+function any(
+  destinations: readonly Destination[],
+  { position }: AskingUser,
+  network: string,
+): ChosenDestination | null {
+  const destination = sameForNetwork(destinations, network);
+  const missing = position === null ? 'this user' : 'the instances';
+  return destination && { destination, why: `any, the position of ${missing} is not known` };
+}
+
+/**
+ * Rendezvous hashing (Thaler and Ravishankar, 1998): when an instance ends, only its own users get
+ * another one.
+ */
+function sameForNetwork(destinations: readonly Destination[], network: string): Destination | null {
+  let found: Destination | null = null;
+  let highest = -1;
+  for (const destination of destinations) {
+    const hash = textHash([network, ' ', destination.instance]);
+    if (hash <= highest) continue;
+    highest = hash;
+    found = destination;
+  }
+  return found;
+}

@@ -1,0 +1,58 @@
+/**
+ * What a cluster reports about a self-organising service of its parent: where its copies are, and
+ * the users that it cannot serve better itself.
+ */
+import { limits } from '../../../core/base/limits/limits.ts';
+import { mergeGrids } from '../../../core/capacity/grid.ts';
+import type { InstanceUsage, ResourceUse } from '../../../core/model/spec/self-organising.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { destinationsInGrid, destinationsOf, measuredInstances } from './destinations.ts';
+import type { UserContext } from './user-context.ts';
+
+export function clusterUsage(
+  service: ServiceRecord,
+  context: ViewContext,
+  users: UserContext,
+): InstanceUsage | undefined {
+  const { observations, state } = context;
+  const kept = state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
+  const ready = measuredInstances(service.key, context);
+  if (ready.length === 0) return undefined;
+  const grids = ready.flatMap(({ grid }) => grid ?? []);
+  const destinations = [
+    ...kept.flatMap((one) => destinationsOf(one, state.specOf(one), observations)),
+    ...destinationsInGrid(users.siblingsOf(service.key)),
+  ];
+  const moves = (service.moves ?? []).flatMap(({ network, to }) => {
+    const destination = destinations.find(({ instance }) => instance === to);
+    return destination ? { network, address: destination.address, port: destination.port } : [];
+  });
+  // Otherwise users can move to a copy that is not overloaded, without help of the parent.
+  const overload = ready.every(({ usage }) => usage.overload)
+    ? ready[0]?.usage.overload
+    : undefined;
+  return {
+    users: users.unservedOf(service.key).slice(0, limits.reportedNetworks),
+    resources: meanUse(ready.map(({ usage }) => usage.resources)),
+    ...(overload ? { overload } : {}),
+    ...(ready.length === kept.length && ready.every(({ usage }) => usage.isIdle)
+      ? { isIdle: true }
+      : {}),
+    copies: kept.filter(({ id }) => state.successorOf(id) === null).length,
+    ...(grids.length > 0 ? { grid: mergeGrids(grids) } : {}),
+    ...(moves.length > 0 ? { moves: moves.slice(-limits.reportedNetworks) } : {}),
+  };
+}
+
+function meanUse(uses: readonly ResourceUse[]): ResourceUse {
+  const mean = (amounts: readonly number[]) =>
+    Math.round(amounts.reduce((sum, one) => sum + one, 0) / amounts.length);
+  const gpus = uses.flatMap(({ gpu }) => gpu ?? []);
+  return {
+    cpu: mean(uses.map(({ cpu }) => cpu)),
+    memory: mean(uses.map(({ memory }) => memory)),
+    disk: mean(uses.map(({ disk }) => disk)),
+    ...(gpus.length > 0 ? { gpu: mean(gpus) } : {}),
+  };
+}

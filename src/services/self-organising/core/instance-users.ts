@@ -1,0 +1,113 @@
+/**
+ * What a node has measured about the users of one instance: their round trips, summed up by
+ * network, and how long there have been none (VineIO, sections 3.1.2 and 3.2.4).
+ *
+ * A health check can connect to the instance as a user does. It comes from the same machine. So as
+ * many of the shortest connections are left out as there were such checks.
+ */
+import { limits } from '../../../core/base/limits/limits.ts';
+import { networkOf } from '../../../core/base/networks.ts';
+import type { UserConnections, UserRoundTrip } from '../../../core/model/spec/self-organising.ts';
+import { MovingWindow } from './moving-window.ts';
+
+export interface NetworkFigures {
+  readonly users: number;
+  /** The mean of their medians. */
+  readonly latencyMs: number;
+}
+
+interface RoundTripsOfUser {
+  readonly network: string | null;
+  readonly window: MovingWindow;
+}
+
+/** If the time between two measurements is longer, the clock was set or the machine slept. */
+const STEP_MAX_MS = 10_000;
+/** A round trip within a machine takes less. */
+const LOCAL_MS = 1;
+
+export class InstanceUsers {
+  /** By address. */
+  readonly #roundTrips = new Map<string, RoundTripsOfUser>();
+  #connected: ReadonlySet<string> = new Set();
+  #idleMs = 0;
+  #measuredAtMs: number | null = null;
+  /** Checks that had ended when this measurement began, and when the one before began. */
+  #endedChecks = 0;
+  #endedChecksBefore = 0;
+  /** Whether a user had an open connection at the last measurement. */
+  areConnected = false;
+
+  /** `endedChecks`: how many health checks have connected to the instance and ended. */
+  measurementBegins(endedChecks: number): void {
+    this.#endedChecksBefore = this.#endedChecks;
+    this.#endedChecks = endedChecks;
+  }
+
+  /** `startedChecks`: how many have connected to it, also those that have not ended yet. */
+  measured({ connected, roundTrips }: UserConnections, startedChecks: number, nowMs: number): void {
+    this.#connected = new Set(connected);
+    const ofUsers = withoutChecks(roundTrips, startedChecks - this.#endedChecksBefore);
+    for (const { address, latencyMs } of ofUsers) {
+      let user = this.#roundTrips.get(address);
+      if (user === undefined && this.#roundTrips.size < limits.measuredUsers) {
+        user = { network: networkOf(address), window: new MovingWindow() };
+        this.#roundTrips.set(address, user);
+      }
+      user?.window.add(latencyMs, nowMs);
+    }
+    this.areConnected = connected.length > startedChecks - this.#endedChecks;
+    const sinceMs = nowMs - (this.#measuredAtMs ?? nowMs);
+    this.#measuredAtMs = nowMs;
+    if (this.areConnected || ofUsers.length > 0) this.#idleMs = 0;
+    // Otherwise an open connection may be that of a check or of a user.
+    else if (connected.length === 0) this.#idleMs += Math.min(Math.max(sinceMs, 0), STEP_MAX_MS);
+  }
+
+  /** Nothing is known about the users now. So the time without users begins again. */
+  notMeasured(): void {
+    this.#connected = new Set();
+    this.areConnected = false;
+    this.#idleMs = 0;
+    this.#measuredAtMs = null;
+  }
+
+  /** How long there have been no users. */
+  get idleMs(): number {
+    return this.#idleMs;
+  }
+
+  /** The users whose round trips are known. */
+  byNetwork(nowMs: number): ReadonlyMap<string, NetworkFigures> {
+    const sums = new Map<string, { users: number; latencyMs: number }>();
+    for (const [address, { network, window }] of this.#roundTrips) {
+      const isConnected = this.#connected.has(address);
+      // A short connection gives only one or two round trips.
+      const latencyMs = window.median(nowMs, isConnected ? undefined : 1);
+      if (latencyMs === null && !isConnected) this.#roundTrips.delete(address);
+      if (latencyMs === null || network === null) continue;
+      const sum = sums.get(network) ?? { users: 0, latencyMs: 0 };
+      sums.set(network, sum);
+      sum.users += 1;
+      sum.latencyMs += latencyMs;
+    }
+    for (const sum of sums.values()) sum.latencyMs /= sum.users;
+    return sums;
+  }
+}
+
+function withoutChecks(
+  roundTrips: readonly UserRoundTrip[],
+  checks: number,
+): readonly UserRoundTrip[] {
+  const ofChecks = roundTrips
+    .filter(({ latencyMs }) => latencyMs < LOCAL_MS)
+    .sort((a, b) => likelihoodOfCheck(b) - likelihoodOfCheck(a))
+    .slice(0, checks);
+  return ofChecks.length === 0 ? roundTrips : roundTrips.filter((one) => !ofChecks.includes(one));
+}
+
+/** In a container, checks come from another address than 127.0.0.1. */
+function likelihoodOfCheck({ address, latencyMs }: UserRoundTrip): number {
+  return (address === '127.0.0.1' ? LOCAL_MS : 0) - latencyMs;
+}

@@ -1,0 +1,320 @@
+/**
+ * What a self-organising service needs for its users: other instances for them, one instance more,
+ * or one less (ADR 0024; VineIO, section 3.1.2 and table 3.1). It follows what nodes report of the
+ * users and of their machines.
+ *
+ * Invariants:
+ *  N1. The instances that the service may run are never more than `max`. A cluster counts with all
+ *      copies that it may run, also while it is cut off. Only a successor may run beside the
+ *      instance that it replaces.
+ *  N2. Idleness leaves at least `min` instances.
+ *  N3. Users never go back to the instance that could not serve them, for `NOT_BACK_MS`. A parent
+ *      never sends them back to the child that has reported them. So the search for a better
+ *      instance ends.
+ */
+import { minBy } from '../../../core/base/collections/min-by.ts';
+import { distanceKm } from '../../../core/capacity/geo.ts';
+import type {
+  InstanceUsage,
+  SelfOrganising,
+  UsersOfNetwork,
+} from '../../../core/model/spec/self-organising.ts';
+import type { Position } from '../../../core/model/spec/service.ts';
+import {
+  type Addition,
+  type InstanceRecord,
+  NOT_BACK_MS,
+  type UserMove,
+} from '../../../core/orchestrator/state/records.ts';
+import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { isAdditionPaused } from './additions.ts';
+import {
+  findBetterDestination,
+  type LocatedDestination,
+  nearerRadiusKm,
+  searchRadiusKm,
+} from './better-destination.ts';
+import {
+  type DestinationWithRoom,
+  destinationsInGrid,
+  destinationsOf,
+  positionOfInstance,
+} from './destinations.ts';
+import { groupUsers, type UserGroup } from './groups.ts';
+import { adjustShares, canAddCopies, confirmShares, countFree, takeBackCopies } from './shares.ts';
+import type { UserContext } from './user-context.ts';
+
+/** The same users move at most once in this time. */
+const MOVE_PAUSE_MS = 120_000;
+/** An overloaded instance loses one group of users in this time. */
+const RELIEF_PAUSE_MS = 15_000;
+/** An instance that is not ready for this time does not keep others from being added. */
+const START_MAX_MS = 300_000;
+
+interface InstanceWithUsers {
+  readonly instance: InstanceRecord;
+  readonly usage: InstanceUsage;
+  readonly position: Position;
+}
+
+type MeasuredDestination = DestinationWithRoom & LocatedDestination;
+
+export function organiseForUsers(plan: ServicePlan): void {
+  const rules = plan.spec.selfOrganising;
+  if (!rules) {
+    plan.context.users.noteUnserved(plan.service.key, null);
+    return;
+  }
+  confirmShares(plan);
+  adjustShares(plan, rules);
+  new UserPlan(plan, rules).decide();
+}
+
+/** The decisions about the users of one service in one round. */
+class UserPlan {
+  readonly #plan: ServicePlan;
+  readonly #rules: SelfOrganising;
+  readonly #users: UserContext;
+  readonly #nowMs: number;
+  /** By network. */
+  readonly #unserved = new Map<string, UsersOfNetwork>();
+  /** The networks whose users move in this round. */
+  readonly #movedNow = new Set<string>();
+  #destinations: readonly DestinationWithRoom[] | null = null;
+  #moves: ReadonlyMap<string, readonly UserMove[]> | null = null;
+  #hasAdded = false;
+  #hasNeeds = false;
+
+  constructor(plan: ServicePlan, rules: SelfOrganising) {
+    this.#plan = plan;
+    this.#rules = rules;
+    this.#users = plan.context.users;
+    this.#nowMs = plan.context.nowMs;
+  }
+
+  decide(): void {
+    const { context, kept, service } = this.#plan;
+    for (const instance of kept) {
+      if (!this.#plan.isHere(instance) || !this.#plan.isReady(instance)) continue;
+      const usage = context.observations.reportOf(instance)?.usage;
+      if (!usage) continue;
+      this.#hasNeeds ||=
+        usage.isIdle || usage.overload !== undefined || usage.users.some(({ isSlow }) => isSlow);
+      if (usage.isIdle) this.#endIdle(instance);
+      if (usage.users.length === 0 && usage.overload === undefined) continue;
+      const position = positionOfInstance(instance, context.observations);
+      // Without a position, distances say nothing about this instance.
+      if (position) this.#serveUsers({ instance, usage, position });
+    }
+    this.#users.noteUnserved(service.key, this.#hasNeeds ? [...this.#unserved.values()] : null);
+  }
+
+  /** N2. One at a time: the others may get its users. */
+  #endIdle(instance: InstanceRecord): void {
+    const { kept, service, stopped, successors } = this.#plan;
+    const isChanging = successors.size > 0 || kept.some((one) => !this.#plan.isReady(one));
+    if (service.replicas <= this.#rules.min || isChanging || stopped.size > 0) return;
+    this.#plan.withdraw(instance, 'idle');
+  }
+
+  #serveUsers(from: InstanceWithUsers): void {
+    const { position, instance, usage } = from;
+    const users = usage.users.filter((one) => this.#needsDecision(one, instance));
+    // They were moved here, and are still slow. The parent may know a better instance.
+    const stillSlow = usage.users.filter(
+      (one) => one.isSlow && !users.includes(one) && this.#lastMove(one)?.to === instance.id,
+    );
+    this.#noteUnserved(stillSlow);
+    const slow = users.filter(({ isSlow }) => isSlow);
+    for (const group of groupUsers(slow, this.#users.positionOf, position))
+      this.#serveFaster(from, group);
+    // Without users, another instance would relieve nothing. Slow ones have been moved already.
+    if (usage.overload && usage.users.length > 0) this.#relieve(from, slow.length > 0 ? [] : users);
+  }
+
+  #needsDecision(users: UsersOfNetwork, { id }: InstanceRecord): boolean {
+    // Two instances can report the same network.
+    if (this.#movedNow.has(users.network)) return false;
+    const move = this.#lastMove(users);
+    if (!move || !this.#allDestinations().some(({ instance }) => instance === move.to)) return true;
+    // If they were moved away, they use the new address with their next connection.
+    return move.to === id && !this.#isWithin(MOVE_PAUSE_MS, move.atMs);
+  }
+
+  #serveFaster(from: InstanceWithUsers, group: UserGroup): void {
+    const present = nearestTo(group.position, from);
+    const destination = findBetterDestination(
+      group,
+      present,
+      this.#destinationsFor(from.instance, group),
+    );
+    if (destination && this.#addNearer(from, group, present, destination)) return;
+    if (destination) {
+      const limitMs = this.#rules.latency ?? 0;
+      this.#move(
+        from,
+        group,
+        destination,
+        `${Math.round(group.latencyMs)} ms, limit ${limitMs} ms`,
+      );
+      return;
+    }
+    const withinKm = searchRadiusKm(group, present);
+    if (!this.#add({ cause: 'latency', near: group.position, withinKm }, from.instance))
+      this.#noteUnserved(usersIn(group, from));
+  }
+
+  /** If the present instances are not nearer to the users, a new instance near them is better. */
+  #addNearer(
+    { instance }: InstanceWithUsers,
+    { position }: UserGroup,
+    present: Position,
+    destination: MeasuredDestination,
+  ): boolean {
+    const withinKm = nearerRadiusKm(position, present);
+    const isNearer = distanceKm(position, destination.position) <= withinKm;
+    if (withinKm <= 0 || isNearer || destination.measuredMs !== undefined) return false;
+    return this.#add({ cause: 'latency', near: position, withinKm }, instance);
+  }
+
+  /** A new instance beside the overloaded one gets its users, one group after the other. */
+  #relieve(from: InstanceWithUsers, users: readonly UsersOfNetwork[]): void {
+    const { position, instance, usage } = from;
+    if (this.#add({ cause: 'overload', near: position, withinKm: null }, instance)) return;
+    const [group] = groupUsers(users, this.#users.positionOf, position);
+    const hasJustMoved = this.#plan.service.moves?.some(
+      (move) => move.from === instance.id && this.#isWithin(RELIEF_PAUSE_MS, move.atMs),
+    );
+    if (!group || hasJustMoved) return;
+    const destination = minBy(this.#destinationsFor(instance, group), kmFrom(group.position));
+    if (destination) this.#move(from, group, destination, `${instance.id} lacks ${usage.overload}`);
+    else this.#noteUnserved(usersIn(group, from));
+  }
+
+  /**
+   * Whether the users should wait for an instance: one is added now or in the next round, or was
+   * added so lately that it has to help first.
+   */
+  #add(addition: Addition, from: InstanceRecord): boolean {
+    const { kept, mayPlaceMore, service } = this.#plan;
+    const isAwaited = (instance: InstanceRecord) =>
+      instance.addition !== undefined &&
+      !this.#plan.isReady(instance) &&
+      this.#isWithin(START_MAX_MS, instance.createdAtMs);
+    if (!mayPlaceMore || this.#hasAdded || kept.some(isAwaited)) return true;
+    if (isAdditionPaused(service, addition, this.#nowMs)) return false;
+    if (countFree(this.#plan, this.#rules) <= 0) {
+      if (canAddCopies(this.#plan, from)) return true;
+      if (!this.#plan.endWaiting('surplus')) takeBackCopies(this.#plan);
+      return false;
+    }
+    this.#hasAdded = this.#plan.add(addition, from.child);
+    return this.#hasAdded;
+  }
+
+  #move(
+    { instance }: InstanceWithUsers,
+    group: UserGroup,
+    to: DestinationWithRoom,
+    why: string,
+  ): void {
+    const { networks } = group;
+    for (const network of networks) this.#movedNow.add(network);
+    this.#plan.decisions.push({
+      do: 'moveUsers',
+      service: this.#plan.service.key,
+      networks,
+      from: instance.id,
+      to: to.instance,
+      why,
+    });
+  }
+
+  /** N3. */
+  #destinationsFor(
+    { id }: InstanceRecord,
+    { networks }: UserGroup,
+  ): readonly MeasuredDestination[] {
+    const excluded = new Set([id]);
+    for (const { atMs, from } of this.#movesOf(networks))
+      if (this.#isWithin(NOT_BACK_MS, atMs)) excluded.add(from);
+    return this.#allDestinations().flatMap((destination) => {
+      const { hasRoom, instance, position } = destination;
+      if (!hasRoom || !position || excluded.has(instance)) return [];
+      return { ...destination, position, measuredMs: this.#measuredMs(instance, networks) };
+    });
+  }
+
+  #allDestinations(): readonly DestinationWithRoom[] {
+    const { context, kept, service } = this.#plan;
+    this.#destinations ??= [
+      ...kept
+        .filter((instance) => this.#plan.isHere(instance) && !this.#plan.isDraining(instance))
+        .flatMap((instance) =>
+          destinationsOf(instance, context.state.specOf(instance), context.observations),
+        ),
+      // The parent decides who goes to another cluster (N3).
+      ...(context.isParentConnected ? [] : destinationsInGrid(this.#users.siblingsOf(service.key))),
+    ];
+    return this.#destinations;
+  }
+
+  /** With `distance: measured`: the round trip between the instance and these networks. */
+  #measuredMs(id: string, networks: readonly string[]): number | undefined {
+    if (this.#rules.distance !== 'measured') return undefined;
+    const { observations, state } = this.#plan.context;
+    const instance = state.instances.get(id);
+    const users = (instance && observations.reportOf(instance)?.usage?.users) ?? [];
+    const measured = users.flatMap(({ latencyMs, network }) =>
+      networks.includes(network) ? latencyMs : [],
+    );
+    return measured.length > 0 ? Math.min(...measured) : undefined;
+  }
+
+  #lastMove({ network }: UsersOfNetwork): UserMove | undefined {
+    return this.#movesOf([network]).at(-1);
+  }
+
+  /** Those of each network, oldest first. */
+  #movesOf(networks: readonly string[]): readonly UserMove[] {
+    this.#moves ??= byNetwork(this.#plan.service.moves ?? []);
+    const moves = this.#moves;
+    return networks.flatMap((network) => moves.get(network) ?? []);
+  }
+
+  /** If the clock was set back, `atMs` may be far in the future. Then it does not count. */
+  #isWithin(ms: number, atMs: number): boolean {
+    return Math.abs(this.#nowMs - atMs) < ms;
+  }
+
+  /** Two instances can report the same network. The one with more of its users counts. */
+  #noteUnserved(users: readonly UsersOfNetwork[]): void {
+    for (const one of users)
+      if (one.users > (this.#unserved.get(one.network)?.users ?? 0))
+        this.#unserved.set(one.network, one);
+  }
+}
+
+function usersIn({ networks }: UserGroup, { usage }: InstanceWithUsers): readonly UsersOfNetwork[] {
+  return usage.users.filter(({ network }) => networks.includes(network));
+}
+
+function byNetwork(moves: readonly UserMove[]): ReadonlyMap<string, readonly UserMove[]> {
+  const grouped = new Map<string, UserMove[]>();
+  for (const move of moves) {
+    const others = grouped.get(move.network);
+    if (others) others.push(move);
+    else grouped.set(move.network, [move]);
+  }
+  return grouped;
+}
+
+function kmFrom(position: Position): (destination: { readonly position: Position }) => number {
+  return (destination) => distanceKm(position, destination.position);
+}
+
+/** Where the group is served now: for a cluster, by the copy that is nearest to it. */
+function nearestTo(group: Position, { position, usage }: InstanceWithUsers): Position {
+  const positions = usage.grid?.cells.map(({ best }) => best.position) ?? [];
+  return minBy(positions, (one) => distanceKm(group, one)) ?? position;
+}

@@ -1,0 +1,140 @@
+/**
+ * How many copies of a self-organising service each cluster may run: its share of `max`. A cluster
+ * adds and ends copies by itself, also while it is cut off. So it gets its share beforehand (N1 in
+ * self-organisation.ts).
+ */
+import type { SelfOrganising } from '../../../core/model/spec/self-organising.ts';
+import { assignedVersion, type InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+
+/** A cluster whose share became smaller gets no larger one for this time. */
+const REDUCED_FOR_MS = 120_000;
+/** A cluster has this time to use a larger share. */
+const UNUSED_FOR_MS = 5_000;
+
+/**
+ * How many more instances the service may have after the decisions so far (N1). Instances that end
+ * count if that can take long: they wait for their last user, or their cluster is cut off.
+ */
+export function countFree(plan: ServicePlan, { max }: SelfOrganising): number {
+  const leaving = plan.context.state
+    .instancesOf(plan.service.key)
+    .filter(
+      (one) =>
+        ![null, 'idle'].includes(one.leaving) && isOnCluster(plan, one) && !hasSuccessor(plan, one),
+    );
+  const stillRunning = [...leaving, ...plan.waitingForUsers].reduce(
+    (sum, one) => sum + mostCopiesOf(one),
+    0,
+  );
+  return max - countShared(plan, mostCopiesOf) - stillRunning;
+}
+
+/**
+ * All copies that the service may have. `copiesOf`: those of one instance. Leaving instances do not
+ * count, and missing ones do, because they will be created.
+ */
+function countShared(plan: ServicePlan, copiesOf: (instance: InstanceRecord) => number): number {
+  const shares = new Map<string, number>();
+  let instances = 0;
+  for (const decision of plan.decisions)
+    if (decision.do === 'setShare') shares.set(decision.instance, decision.share ?? 1);
+    else if (decision.do === 'create' && decision.replaces === null) instances += 1;
+  let additional = 0;
+  for (const instance of plan.kept) {
+    const { id, replaces } = instance;
+    if (plan.stopped.has(id)) continue;
+    additional += Math.max(copiesOf(instance), shares.get(id) ?? 0) - 1;
+    // A successor takes over one of the copies of its predecessor.
+    const isSuccessor = replaces !== null && plan.find(replaces) && !plan.stopped.has(replaces);
+    if (!isSuccessor) instances += 1;
+  }
+  return Math.max(instances, plan.service.replicas) + additional;
+}
+
+export function mostCopiesOf({ share = 1, unconfirmedShare = 0 }: InstanceRecord): number {
+  return Math.max(share, unconfirmedShare);
+}
+
+/**
+ * A new cluster gets half of the free copies. A cluster that needs more gets half of the rest. If
+ * `max` became smaller, the shares become smaller, too.
+ */
+export function adjustShares(plan: ServicePlan, rules: SelfOrganising): void {
+  let free = countFree(plan, rules);
+  let excess = countShared(plan, ({ share = 1 }) => share) - rules.max;
+  for (const instance of plan.kept) {
+    if (!isOnCluster(plan, instance) || plan.stopped.has(instance.id)) continue;
+    const { share: before } = instance;
+    const isTooMuch = before !== undefined && excess > 0;
+    const share = isTooMuch ? Math.max(1, before - excess) : nextShare(plan, instance, free);
+    if (share === before) continue;
+    if (isTooMuch) excess -= before - share;
+    free -= Math.max(0, share - mostCopiesOf(instance));
+    plan.decisions.push({ do: 'setShare', instance: instance.id, share });
+  }
+}
+
+function nextShare(plan: ServicePlan, instance: InstanceRecord, free: number): number {
+  const { reducedAtMs = 0, share } = instance;
+  const half = Math.floor(Math.max(0, free) / 2);
+  if (share === undefined) return 1 + half;
+  const usage = plan.context.observations.reportOf(instance)?.usage;
+  // Its unused copies were taken back. It would not use them now either.
+  const wasJustReduced = Math.abs(plan.context.nowMs - reducedAtMs) < REDUCED_FOR_MS;
+  if (!usage || wasJustReduced || free <= 0) return share;
+  const needsMore = usage.users.length > 0 || usage.overload !== undefined;
+  return needsMore && (usage.copies ?? 1) >= share ? share + Math.min(free, 1 + half) : share;
+}
+
+/** Whether the cluster has got more copies so lately that it may not have used them yet. */
+export function canAddCopies(
+  { context, decisions }: ServicePlan,
+  { id, raisedAtMs = Number.NEGATIVE_INFINITY, share = 1 }: InstanceRecord,
+): boolean {
+  return (
+    Math.abs(context.nowMs - raisedAtMs) < UNUSED_FOR_MS ||
+    decisions.some(
+      (one) => one.do === 'setShare' && one.instance === id && (one.share ?? 1) > share,
+    )
+  );
+}
+
+/** Takes back half of the largest unused share, so that another site can get an instance. */
+export function takeBackCopies(plan: ServicePlan): void {
+  let largest: { readonly instance: InstanceRecord; readonly unused: number } | null = null;
+  for (const instance of plan.kept) {
+    const { share = 1, unconfirmedShare } = instance;
+    if (unconfirmedShare !== undefined) return; // one at a time
+    const usage = plan.context.observations.reportOf(instance)?.usage;
+    const unused = canAddCopies(plan, instance) ? 0 : share - (usage?.copies ?? 1);
+    if (plan.isHere(instance) && unused > (largest?.unused ?? 0)) largest = { instance, unused };
+  }
+  if (!largest) return;
+  const { instance, unused } = largest;
+  const share = (instance.share ?? 1) - Math.ceil(unused / 2);
+  plan.decisions.push({ do: 'setShare', instance: instance.id, share });
+}
+
+/** N1: a smaller share counts once the cluster has it, and runs no more copies than that. */
+export function confirmShares(plan: ServicePlan): void {
+  const { observations } = plan.context;
+  for (const instance of plan.kept) {
+    const { child, share = 1, unconfirmedShare } = instance;
+    if (unconfirmedShare === undefined || child === null || !observations.hasSession(child))
+      continue;
+    const version = observations.children.get(child)?.version ?? 0;
+    const report = observations.reportOf(instance);
+    const copies = report?.usage?.copies ?? report?.copies?.present;
+    if (version >= assignedVersion(instance) && copies !== undefined && copies <= share)
+      plan.decisions.push({ do: 'confirmShare', instance: instance.id });
+  }
+}
+
+function isOnCluster({ context }: ServicePlan, { child }: InstanceRecord): boolean {
+  return context.state.children.get(child ?? '')?.record.kind === 'cluster';
+}
+
+function hasSuccessor({ context }: ServicePlan, { id }: InstanceRecord): boolean {
+  return context.state.successorOf(id) !== null;
+}

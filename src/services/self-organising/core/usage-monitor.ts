@@ -1,0 +1,93 @@
+/**
+ * Measures once a second how the self-organising services of this node are used, and adds the
+ * result to the reports of their instances (ADR 0024). Without such a service it does nothing.
+ */
+import type { AgentInput, EmitEffect } from '../../../core/agent/contract.ts';
+import { connectingChecksUnderWay } from '../../../core/agent/health.ts';
+import type { InstanceOnNode } from '../../../core/agent/instance-on-node.ts';
+import { MachineUseHistory, type OverloadLimits } from '../../../core/agent/machine-use.ts';
+import { InstanceUsers } from './instance-users.ts';
+import { nextUsage } from './usage-report.ts';
+
+const EACH_MS = 1_000;
+
+export class UsageMonitor {
+  readonly #instances: ReadonlyMap<string, InstanceOnNode>;
+  readonly #emit: EmitEffect;
+  readonly #machine: MachineUseHistory;
+  #isMeasuring = false;
+  /** Whether the latest measurement had instances. After the last one, the driver has to end it. */
+  #hadInstances = false;
+  /** When the latest measurement began. */
+  #latestMs = Number.NEGATIVE_INFINITY;
+  #nextAtMs = Number.POSITIVE_INFINITY;
+
+  constructor(
+    { instances, emit }: { instances: ReadonlyMap<string, InstanceOnNode>; emit: EmitEffect },
+    overload: Partial<OverloadLimits> | undefined,
+  ) {
+    this.#instances = instances;
+    this.#emit = emit;
+    this.#machine = new MachineUseHistory(overload);
+  }
+
+  measureWhenDue(nowMs: number): void {
+    if (this.#isMeasuring) return;
+    const instances = [...this.#instances.values()].filter(
+      ({ assignment, state }) => state === 'RUNNING' && assignment.spec.selfOrganising,
+    );
+    if (instances.length === 0 && !this.#hadInstances) {
+      this.#nextAtMs = Number.POSITIVE_INFINITY;
+      return;
+    }
+    // A health check that is under way would look like a user. So it may finish first.
+    const delayMs = instances.some((one) => connectingChecksUnderWay(one) > 0) ? EACH_MS : 0;
+    const waitMs = this.#latestMs + EACH_MS + delayMs - nowMs;
+    // If the clock was set back, do not wait.
+    if (waitMs > 0 && nowMs >= this.#latestMs) {
+      this.#nextAtMs = nowMs + waitMs;
+      return;
+    }
+    for (const instance of instances) {
+      instance.users ??= new InstanceUsers();
+      instance.users.measurementBegins(
+        startedChecksOf(instance) - connectingChecksUnderWay(instance),
+      );
+    }
+    this.#isMeasuring = true;
+    this.#hadInstances = instances.length > 0;
+    this.#latestMs = nowMs;
+    const assignments = instances.map(({ assignment }) => assignment);
+    this.#emit({ type: 'measureUsage', assignments });
+  }
+
+  nextMeasurementMs(): number {
+    return this.#isMeasuring ? Number.POSITIVE_INFINITY : this.#nextAtMs;
+  }
+
+  measured(input: Extract<AgentInput, { type: 'usageMeasured' }>, nowMs: number): void {
+    this.#isMeasuring = false;
+    const machine = this.#machine.measured(input.resources, nowMs);
+    for (const [id, measured] of input.users) {
+      const instance = this.#instances.get(id);
+      const rules = instance?.assignment.spec.selfOrganising;
+      // It may have restarted meanwhile.
+      if (!instance?.users || !rules) continue;
+      const { users } = instance;
+      if (measured.ok) {
+        users.measured(measured.value, startedChecksOf(instance), nowMs);
+        instance.withdrawal?.usersMeasured(nowMs, users.areConnected);
+      } else users.notMeasured();
+      if (!instance.isReady) continue;
+      const figures = { networks: users.byNetwork(nowMs), machine, idleMs: users.idleMs };
+      const usage = nextUsage(instance.report.usage, figures, rules);
+      const problem = measured.ok ? undefined : `users are not measured: ${measured.error}`;
+      instance.reportUsage(usage, problem);
+    }
+  }
+}
+
+/** How many health checks have connected to the instance so far. */
+function startedChecksOf({ health }: InstanceOnNode): number {
+  return health?.connectingChecks ?? 0;
+}

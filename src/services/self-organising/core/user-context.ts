@@ -1,0 +1,52 @@
+/**
+ * What one replica knows about the users of self-organising services, beside the reports of its
+ * children: where users are, the instances at sibling clusters, and the users for whom no better
+ * instance was found. None of it is written to the log.
+ */
+import type { CapacityGrid, UsersOfNetwork } from '../../../core/model/spec/self-organising.ts';
+import type { Position } from '../../../core/model/spec/service.ts';
+import { parentKey } from '../../reconcile/core/services.ts';
+
+export class UserContext {
+  readonly positionOf: (network: string) => Position | null;
+  /** By service whose users or machines need something. */
+  readonly #unserved = new Map<string, readonly UsersOfNetwork[]>();
+  readonly #siblings = new Map<string, CapacityGrid>();
+
+  constructor(positionOf: (network: string) => Position | null = () => null) {
+    this.positionOf = positionOf;
+  }
+
+  /** The instances that the parent has placed at other clusters. */
+  siblingsOf(service: string): CapacityGrid | null {
+    return this.#siblings.get(service) ?? null;
+  }
+
+  /** By assignment of the parent. They count also while the parent is away. */
+  siblingsReceived(siblings: Readonly<Record<string, CapacityGrid>>): void {
+    for (const [id, grid] of Object.entries(siblings)) this.#siblings.set(parentKey(id), grid);
+  }
+
+  /** The users for whom nothing better was found. A cluster reports them to its parent. */
+  unservedOf(service: string): readonly UsersOfNetwork[] {
+    return this.#unserved.get(service) ?? [];
+  }
+
+  /**
+   * `unserved`: null if users and machines need nothing. Otherwise the service is reconciled again
+   * when time passes, because the next step may have to wait for a pause to end.
+   */
+  noteUnserved(service: string, unserved: readonly UsersOfNetwork[] | null): void {
+    if (unserved) this.#unserved.set(service, unserved);
+    else this.#unserved.delete(service);
+  }
+
+  get servicesWithNeeds(): Iterable<string> {
+    return this.#unserved.keys();
+  }
+
+  forgetService(service: string): void {
+    this.#unserved.delete(service);
+    this.#siblings.delete(service);
+  }
+}

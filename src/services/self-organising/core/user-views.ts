@@ -1,0 +1,45 @@
+/** What the API shows of the users of a self-organising service. */
+import { mergeGrids } from '../../../core/capacity/grid.ts';
+import type { ServiceUsersView } from '../../../core/model/spec/self-organising.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import { nodePath, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { measuredInstances, positionOfInstance } from './destinations.ts';
+import { groupUsers } from './groups.ts';
+import type { UserContext } from './user-context.ts';
+
+/** The last moves of users, of which there can be thousands. */
+const MOVES_SHOWN = 100;
+
+/** Null if the service does not organise itself. */
+export function serviceUsersView(
+  service: ServiceRecord,
+  context: ViewContext,
+  users: UserContext,
+): ServiceUsersView | null {
+  if (!service.specs.get(service.generation)?.selfOrganising) return null;
+  const reported = measuredInstances(service.key, context);
+  return {
+    instances: reported.map(({ instance, report, usage }) => ({
+      id: instance.id,
+      node: nodePath(instance, report, context),
+      copies: usage.copies ?? 1,
+      mostCopies: instance.share ?? 1,
+      resources: usage.resources,
+      overload: usage.overload ?? null,
+      isIdle: usage.isIdle ?? false,
+    })),
+    groups: reported.flatMap(({ instance, usage }) => {
+      const position = positionOfInstance(instance, context.observations);
+      const slow = usage.users.filter(({ isSlow }) => isSlow);
+      const groups = position ? groupUsers(slow, users.positionOf, position) : [];
+      return groups.map((group) => ({
+        ...group,
+        networks: [...group.networks],
+        instance: instance.id,
+      }));
+    }),
+    moves: (service.moves ?? []).slice(-MOVES_SHOWN),
+    grid: mergeGrids(reported.flatMap(({ grid }) => grid ?? [])),
+    siblings: users.siblingsOf(service.key),
+  };
+}

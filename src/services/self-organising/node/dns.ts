@@ -1,0 +1,61 @@
+/** The DNS server of a replica, through which users find services. */
+import type { NameServer } from '../../../adapters/dns/records.ts';
+import { DnsServer } from '../../../adapters/dns/server.ts';
+import { DnsZone } from '../../../adapters/dns/zone.ts';
+import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import type { UserPositions } from '../../../ports/user-positions.ts';
+import { RejectionLog } from '../../../server/orchestrator/rejection-log.ts';
+import type { Subsystem } from '../../../server/subsystem.ts';
+import { parseListen } from '../../../server/up/listen.ts';
+import type { Profile } from '../../../server/up/profile.ts';
+import type { DnsSettings } from './dns-settings.ts';
+import { ServiceDirectories, type ServiceDirectoriesComponents } from './service-directories.ts';
+
+export interface DnsComponents extends ServiceDirectoriesComponents {
+  readonly logger: Logger;
+  readonly core: ServiceDirectoriesComponents['core'] & Pick<Orchestrator, 'state'>;
+  readonly positions: UserPositions | null;
+}
+
+export function createDns(
+  components: DnsComponents,
+  { listen, zone }: DnsSettings,
+  { leadership = 'standing', parent }: Profile,
+): Subsystem {
+  const { clock, core, logger, positions } = components;
+  // Its own, so that strangers who ask too much hide no other refusal.
+  const rejections = new RejectionLog(clock, logger);
+  const server = new DnsServer(
+    {
+      clock,
+      zone: new DnsZone(
+        {
+          services: new ServiceDirectories(components, leadership),
+          positions,
+          nameServers: () => nameServersIn(core.state),
+          // Replicas that have joined a cluster learn it from the log.
+          hasParent: () => parent !== null || core.state.upstream !== null,
+        },
+        zone,
+      ),
+      onProblem: (problem, address) => rejections.add(problem, address),
+    },
+    parseListen(listen),
+  );
+  return {
+    start: async () => {
+      const port = await server.open();
+      logger.info({ zone, port }, 'answers DNS questions');
+    },
+    stop: () => server.close(),
+  };
+}
+
+/** All replicas of the orchestrator, because each can answer. */
+function nameServersIn({ replicas }: Orchestrator['state']): readonly NameServer[] {
+  return [...replicas.values()].map(({ name, url }) => ({
+    name,
+    host: new URL(url).hostname.replace(/^\[|\]$/g, ''),
+  }));
+}

@@ -1,0 +1,37 @@
+/** Chooses how this machine measures the users of its instances. */
+import { CodedError } from '../../../core/model/errors.ts';
+import type { LatencyProbe } from '../../../ports/latency-probe.ts';
+
+export interface OpenedProbe {
+  readonly probe: LatencyProbe;
+  /** What measures, and why nothing better does. */
+  readonly detail: string;
+}
+
+/** Takes eBPF, or else `ss`. Rejects with the reasons if neither works. */
+export async function openLatencyProbe(): Promise<OpenedProbe> {
+  try {
+    const { EbpfLatencyProbe } = await import('../../../adapters/ebpf/ebpf-probe.ts');
+    return { probe: EbpfLatencyProbe.open(), detail: 'eBPF' };
+  } catch (error) {
+    const refusal = `eBPF is not possible: ${(error as Error).message}`;
+    const { SsLatencyProbe } = await import('../../../adapters/ss/ss-probe.ts');
+    try {
+      return { probe: await SsLatencyProbe.open(), detail: `ss, because ${refusal}` };
+    } catch (other) {
+      const reason = `${refusal}; nor is ss: ${(other as Error).message}`;
+      throw new CodedError('users_unmeasurable', reason, [], other);
+    }
+  }
+}
+
+/** For `tendril doctor`. */
+export async function detectLatencyProbe(): Promise<{ available: boolean; detail: string }> {
+  try {
+    const { detail, probe } = await openLatencyProbe();
+    await probe.close();
+    return { available: true, detail };
+  } catch (error) {
+    return { available: false, detail: (error as Error).message };
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * Measures the users of self-organising services, and the use of the machine. The latency probe is
+ * opened for the first of their instances and closed after the last one, so other nodes have
+ * neither its code nor its memory.
+ */
+import { SerialQueue } from '../../../async/serial-queue.ts';
+import type { AgentInput } from '../../../core/agent/contract.ts';
+import { ok, type Result, refused } from '../../../core/base/result.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { Assignment } from '../../../core/model/messages/messages.ts';
+import type { UserConnections } from '../../../core/model/spec/self-organising.ts';
+import type { NodeRuntimes } from '../../../drivers/agent/node-runtimes.ts';
+import { logDefect } from '../../../drivers/log-defect.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { LatencyProbe } from '../../../ports/latency-probe.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import type { Meter } from '../../../ports/meter.ts';
+import type { ListeningProcess } from '../../../ports/runtime.ts';
+import { withRemoteUsers } from '../../connections/core/remote-users.ts';
+import type { ServiceProxySupport } from '../../connections/node/service-proxy.ts';
+import { ProxiedProbe } from './proxied-probe.ts';
+
+/** If an instance cannot be watched, it is tried again after this time. */
+const RETRY_EACH_MS = 30_000;
+
+export interface UsageMeterComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly runtimes: Pick<NodeRuntimes, 'get'>;
+  readonly meter: Pick<Meter, 'resourceUse'>;
+  readonly services: Pick<ServiceProxySupport, 'readRemoteUsers'>;
+  /** Rejects if users cannot be measured on this machine. */
+  readonly openLatencyProbe: () => Promise<LatencyProbe>;
+}
+
+interface Watch {
+  readonly pid: number;
+  readonly sinceMs: number;
+  /** Why the instance cannot be watched; null: the probe watches it. */
+  readonly problem: string | null;
+}
+
+export class UsageMeter {
+  readonly #components: UsageMeterComponents;
+  readonly #queue = new SerialQueue();
+  readonly #watches = new Map<string, Watch>();
+  #probe: Promise<ProxiedProbe> | null = null;
+
+  constructor(components: UsageMeterComponents) {
+    this.#components = components;
+  }
+
+  /** `assignments`: of all instances that are measured now. Never rejects. */
+  measure(assignments: readonly Assignment[]): Promise<AgentInput> {
+    return this.#queue.run(async () => {
+      const ids = new Set(assignments.map(({ id }) => id));
+      for (const id of [...this.#watches.keys()]) if (!ids.has(id)) await this.#unwatch(id);
+      if (ids.size === 0) await this.#closeProbe();
+      const measured = await Promise.all(
+        assignments.map(async (one) => [one.id, await this.#usersOf(one)] as const),
+      );
+      const remote = await this.#components.services.readRemoteUsers();
+      const users = measured.map(
+        ([id, found]) =>
+          [id, found.ok ? ok(withRemoteUsers(found.value, remote.get(id))) : found] as const,
+      );
+      const resources = await this.#components.meter.resourceUse();
+      return { type: 'usageMeasured', resources, users: new Map(users) };
+    });
+  }
+
+  close(): Promise<void> {
+    return this.#queue.run(() => this.#closeProbe());
+  }
+
+  async #usersOf({ id, spec }: Assignment): Promise<Result<UserConnections, string>> {
+    const ports = spec.ports.filter(({ protocol }) => protocol === 'tcp');
+    try {
+      const runtime = this.#components.runtimes.get(spec.runtime);
+      const found = await runtime.listeningProcess(id, ports);
+      return found ? await this.#read(id, found) : refused('its process is not on this machine');
+    } catch (error) {
+      return refused(this.#problemOf(error, id));
+    }
+  }
+
+  async #read(id: string, found: ListeningProcess): Promise<Result<UserConnections, string>> {
+    const { clock, logger } = this.#components;
+    const { pid } = found;
+    const sinceMs = clock.elapsedMs();
+    const known = this.#watches.get(id);
+    // After a restart, the instance has another process.
+    const watch = known?.pid === pid ? known : null;
+    if (watch && watch.problem !== null && sinceMs - watch.sinceMs < RETRY_EACH_MS)
+      return refused(watch.problem);
+    const isWatched = watch?.problem === null;
+    try {
+      this.#probe ??= this.#openProbe();
+      const probe = await this.#probe;
+      if (!isWatched) {
+        await this.#unwatch(id);
+        await probe.watch(id, found);
+        this.#watches.set(id, { pid, sinceMs, problem: null });
+      }
+      return ok(await probe.read(id));
+    } catch (error) {
+      const problem = this.#problemOf(error, id);
+      if (problem !== known?.problem)
+        logger.warn({ instance: id, problem }, 'its users cannot be measured');
+      this.#watches.set(id, { pid, sinceMs, problem });
+      return refused(problem);
+    }
+  }
+
+  async #openProbe(): Promise<ProxiedProbe> {
+    try {
+      return new ProxiedProbe(await this.#components.openLatencyProbe());
+    } catch (error) {
+      this.#probe = null;
+      throw error;
+    }
+  }
+
+  async #unwatch(id: string): Promise<void> {
+    if (!this.#watches.delete(id)) return;
+    try {
+      await (await this.#probe)?.unwatch(id);
+    } catch (error) {
+      this.#logUnexpected(error, id);
+    }
+  }
+
+  async #closeProbe(): Promise<void> {
+    const probe = this.#probe;
+    this.#probe = null;
+    this.#watches.clear();
+    try {
+      await (await probe)?.close();
+    } catch (error) {
+      this.#logUnexpected(error, 'all instances');
+    }
+  }
+
+  #problemOf(error: unknown, id: string): string {
+    this.#logUnexpected(error, id);
+    return error instanceof Error ? error.message : String(error);
+  }
+
+  #logUnexpected(error: unknown, what: string): void {
+    if (!(error instanceof CodedError))
+      logDefect(this.#components.logger, error, `measuring the users of ${what}`);
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * Keeps services that share a host folder on one child (ADR 0056).
+ *
+ * Invariant:
+ *  R10. An instance without data of its own goes to a child where its host folders have been
+ *       written. If there is none yet, it joins the services that share a folder with it.
+ */
+import { ok, type Result, refused } from '../../../core/base/result.ts';
+import {
+  hostFoldersOf,
+  overlaps,
+  sharesFolder,
+  writableFoldersOf,
+} from '../../../core/model/spec/host-folders.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { hasState } from '../../../core/model/spec/volume.ts';
+import type { RefusalView } from '../../../core/model/views/views.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import { nameWithOwner, type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { type GivenPlace, hasVolumes, ownerOf, WAITS_FOR_VOLUMES } from './volumes.ts';
+
+/** The children where an instance may run. Empty: any child. */
+export interface FolderHomes {
+  readonly children: readonly string[];
+  /** What these children have, such as `the folder /srv/shop`. */
+  readonly what: string;
+}
+
+interface FolderQuery {
+  readonly id: string;
+  readonly service: string;
+  readonly spec: ServiceSpec;
+  /** The placements of this round. */
+  readonly given: readonly GivenPlace[];
+  /** False for a child that the placement of the service rules out. Its folders are other data. */
+  readonly isEligible: (child: string) => boolean;
+}
+
+/** R10. Refuses if the folders of the instance have been written on different children. */
+export function findFolderHomes(
+  state: OrchestratorState,
+  query: FolderQuery,
+): Result<FolderHomes, readonly RefusalView[]> {
+  const folders = hostFoldersOf(query.spec);
+  if (folders.length === 0) return ok({ children: [], what: '' });
+  const taken = hasState(query.spec) ? childrenOfReplicas(state, query) : new Set();
+  const isOpen = (child: string) => !taken.has(child) && query.isEligible(child);
+  const writes = [
+    ...state.volumes.all(),
+    ...query.given.map(({ child, spec }) => ({ child, folders: writableFoldersOf(spec) })),
+  ];
+  const written = folders.flatMap(({ path }) => {
+    const there = writes.filter(({ folders }) => folders?.some((one) => overlaps(one, path)));
+    const children = [...new Set(there.map(({ child }) => child))].filter(isOpen);
+    return children.length > 0 ? { path, children } : [];
+  });
+  const [first] = written;
+  if (!first) {
+    const children = childrenOfSharers(state, query).filter(isOpen);
+    return ok({ children, what: 'a service that shares a folder with it' });
+  }
+  const lackingAt = (child: string) => written.find(({ children }) => !children.includes(child));
+  const children = first.children.filter((child) => !lackingAt(child));
+  const what = `the folder ${first.path}`;
+  if (children.length > 0) return ok({ children, what });
+  return refused(
+    first.children.map((child) => {
+      const { children = [], path } = lackingAt(child) ?? {};
+      const detail = `has ${what}, but ${path} is on ${children[0]}; choose one in spec.placement`;
+      return { child, kind: WAITS_FOR_VOLUMES, detail };
+    }),
+  );
+}
+
+/** Replicas with state never share a node, so a further replica does not wait for these nodes. */
+function childrenOfReplicas(state: OrchestratorState, query: FolderQuery): Set<string | null> {
+  const owner = ownerOf(state, query);
+  const others = state
+    .instancesAlike(query.service)
+    .filter(({ id, leaving }) => id !== query.id && leaving === null)
+    .filter((one) => hasVolumes(state, one));
+  const placed = [...others, ...query.given.filter((one) => one.owner === owner)];
+  return new Set(placed.map(({ child }) => child));
+}
+
+/**
+ * Follows shared folders transitively: a backup that reads the folders of two databases ties them
+ * together. A `per-node` service runs everywhere, so it ties nothing.
+ */
+function childrenOfSharers(state: OrchestratorState, query: FolderQuery): string[] {
+  const own = state.services.get(query.service);
+  const others = new Map<ServiceRecord, ServiceSpec>();
+  for (const service of state.services.values()) {
+    const spec = service.specs.get(service.generation);
+    if (!spec || spec.replicas === 'per-node' || hostFoldersOf(spec).length === 0) continue;
+    if (!service.deleting && own && nameWithOwner(service) !== nameWithOwner(own))
+      others.set(service, spec);
+  }
+  const group = [query.spec];
+  const children = new Set<string>();
+  for (const member of group)
+    for (const [service, spec] of others) {
+      if (!sharesFolder(member, spec)) continue;
+      others.delete(service);
+      group.push(spec);
+      for (const { child, leaving } of state.instancesOf(service.key))
+        if (child !== null && leaving === null) children.add(child);
+      for (const one of query.given) if (one.service === service.key) children.add(one.child);
+    }
+  return [...children];
+}
+
+/** Whether an instance cannot leave its child: it has data there, or reads another service's. */
+export function isBoundToData(state: OrchestratorState, instance: InstanceRecord): boolean {
+  if (instance.child === null) return false;
+  if (hasVolumes(state, instance)) return true;
+  return hostFoldersOf(state.specOf(instance)).some(({ path }) =>
+    state.volumes
+      .all()
+      .some(
+        (set) => set.child === instance.child && set.folders?.some((one) => overlaps(one, path)),
+      ),
+  );
+}

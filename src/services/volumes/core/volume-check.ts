@@ -1,0 +1,46 @@
+/**
+ * Decides whether an instance may start with what a node finds in the place of a volume.
+ *
+ *  E10. No instance starts on another folder in the place of a volume that has been used, unless an
+ *       operator has accepted the loss of that volume.
+ */
+import type { KnownVolume } from '../../../core/model/messages/volume-ids.ts';
+
+export interface VolumeOnDisk {
+  /** The id beside the folder. Null: there is none. */
+  readonly id: string | null;
+  /** `replaced`: it is empty and not the folder that was used, such as a bare mount point. */
+  readonly folder: 'present' | 'absent' | 'replaced';
+}
+
+export type VolumeVerdict =
+  | { readonly action: 'use'; readonly id: string }
+  /** The volume gets a new id. Files that are in its folder stay. */
+  | { readonly action: 'create' }
+  | { readonly action: 'wait'; readonly problem: string };
+
+/**
+ * `usedId`: the id that the node remembers, or null. It takes precedence over `known`, the ids from
+ * the parent, because the parent may have been restored from a backup.
+ */
+export function checkVolume(
+  disk: VolumeOnDisk,
+  usedId: string | null,
+  known: readonly Omit<KnownVolume, 'name'>[],
+): VolumeVerdict {
+  const isLost = (id: string) => known.some((one) => one.id === id && one.isLost);
+  const expected = (usedId === null ? known.map(({ id }) => id) : [usedId]).filter(
+    (id) => !isLost(id),
+  );
+  const intactId = disk.folder === 'present' ? disk.id : null;
+  if (intactId !== null && (expected.length === 0 || expected.includes(intactId)))
+    return { action: 'use', id: intactId };
+  if (expected.length === 0) return { action: 'create' };
+  return { action: 'wait', problem: describeProblem(disk) };
+}
+
+function describeProblem({ folder, id }: VolumeOnDisk): string {
+  if (folder === 'absent') return 'is gone';
+  if (folder === 'replaced') return 'was replaced by an empty folder';
+  return id === null ? 'has no id file beside it' : 'belongs to another volume';
+}

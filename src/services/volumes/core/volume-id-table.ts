@@ -1,0 +1,129 @@
+/** The ids of the volumes that each child has reported, in the replicated state (ADR 0057). */
+import { splitLevel } from '../../../core/base/ids.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { limitFolders, type VolumeReport } from '../../../core/model/messages/volume-ids.ts';
+import { isHostFolders } from '../../../core/model/spec/volume.ts';
+
+export interface VolumeRecord extends Omit<VolumeReport, 'state'> {
+  /**
+   * `lost`: an operator has accepted its loss. `deleted`: an operator has deleted it. Both stay
+   * until the child stops reporting the id, so that an older report does not bring the volume back.
+   */
+  readonly state: VolumeReport['state'] | 'lost' | 'deleted';
+}
+
+type RecordsByChild = readonly (readonly [child: string, records: readonly VolumeRecord[]])[];
+
+export interface StoredVolumeIds {
+  readonly current: RecordsByChild;
+  readonly former: RecordsByChild;
+}
+
+const NONE: readonly VolumeRecord[] = [];
+
+export class VolumeIdTable {
+  #current = new Map<string, readonly VolumeRecord[]>();
+  /** Of removed children, oldest first. A machine that joins under such a name needs that data. */
+  #former = new Map<string, readonly VolumeRecord[]>();
+  #forParent: readonly VolumeReport[] | undefined | null = null;
+
+  /** The same array until the records change. */
+  of(child: string): readonly VolumeRecord[] {
+    return this.#current.get(child) ?? this.#former.get(child) ?? NONE;
+  }
+
+  /** At all children, also removed ones. `volume`: such as `db/data`. */
+  named(volume: string): VolumeRecord[] {
+    return [...this.#current.values(), ...this.#former.values()].flatMap((records) =>
+      records.filter(({ name }) => name === volume),
+    );
+  }
+
+  /** The current children that have records. */
+  children(): string[] {
+    return [...this.#current.keys()];
+  }
+
+  set(child: string, records: readonly VolumeRecord[]): void {
+    this.#former.delete(child);
+    if (records.length > 0) this.#current.set(child, records);
+    else this.#current.delete(child);
+    this.#forParent = null;
+  }
+
+  childRemoved(child: string): void {
+    const records = this.of(child);
+    this.set(child, NONE);
+    if (records.length > 0) this.#former.set(child, records);
+    const [oldest = ''] = this.#former.keys();
+    if (this.#former.size > limits.formerVolumeHolders) this.#former.delete(oldest);
+  }
+
+  /** What a cluster reports. The same array until a record changes. Undefined: nothing. */
+  get forParent(): readonly VolumeReport[] | undefined {
+    if (this.#forParent !== null) return this.#forParent;
+    const reports = [...this.#current.values()].flat().flatMap(reportForParent);
+    // If there are too many, the operator needs to see the missing ones.
+    reports.sort((a, b) => Number(b.state === 'missing') - Number(a.state === 'missing'));
+    this.#forParent =
+      reports.length > 0 ? limitFolders(reports.slice(0, limits.reportedVolumes)) : undefined;
+    return this.#forParent;
+  }
+
+  toJSON(): StoredVolumeIds {
+    return { current: [...this.#current], former: [...this.#former] };
+  }
+
+  restore(stored: StoredVolumeIds | undefined): void {
+    this.#current = new Map(stored?.current);
+    this.#former = new Map(stored?.former);
+    this.#forParent = null;
+  }
+}
+
+/** Empty for the volume of a service that was declared in this cluster. */
+function reportForParent({ folders, id, name: volume, state }: VolumeRecord): VolumeReport[] {
+  const [owner = '', name] = volume.split('/');
+  const { level, name: service } = splitLevel(owner);
+  if (level === 0 || state === 'deleted') return [];
+  const ownerAbove = level === 1 ? service : `${service}.${level - 1}`;
+  const report: VolumeReport = {
+    name: `${ownerAbove}/${name}`,
+    id,
+    state: state === 'lost' ? 'missing' : state,
+  };
+  return [folders ? { ...report, folders } : report];
+}
+
+/**
+ * The records of a child after its report. A child that remembers using a volume knows its current
+ * id. If it has no such memory, it may have been reinstalled, so a recorded volume is missing.
+ */
+export function mergeReports(
+  records: readonly VolumeRecord[],
+  reports: readonly VolumeReport[],
+): VolumeRecord[] {
+  const keyOf = ({ id, name }: VolumeRecord) => `${name} ${id}`;
+  const unseen = new Map(limitFolders(reports).map((report) => [keyOf(report), report]));
+  const remembered = new Set(reports.flatMap(({ name, state }) => (state === 'found' ? [] : name)));
+  const kept = records.flatMap((record): VolumeRecord[] => {
+    const report = unseen.get(keyOf(record));
+    unseen.delete(keyOf(record));
+    if (report) return [{ ...report, state: stateAfter(record, report) }];
+    // A node cannot tell whether a host folder still has its data, so none counts as missing.
+    if (isHostFolders(record.name)) return [];
+    const wasUsed = record.state === 'present' || record.state === 'missing';
+    return wasUsed && !remembered.has(record.name) ? [{ ...record, state: 'missing' }] : [];
+  });
+  const missing = new Set(kept.flatMap(({ name, state }) => (state === 'missing' ? name : [])));
+  // Other data in the place of a missing volume does not count until the loss is accepted.
+  const added = [...unseen.values()].filter(
+    ({ name, state }) => state !== 'found' || !missing.has(name),
+  );
+  return [...kept, ...added].slice(0, 2 * limits.reportedVolumes);
+}
+
+function stateAfter({ state }: VolumeRecord, report: VolumeReport): VolumeRecord['state'] {
+  if (state === 'deleted' || (state === 'lost' && report.state === 'missing')) return state;
+  return report.state === 'found' && state !== 'found' ? 'present' : report.state;
+}

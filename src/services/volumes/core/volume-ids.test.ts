@@ -1,0 +1,251 @@
+/** The ids of volumes in the log (R12). */
+import { describe, expect, test } from 'vitest';
+import { assignment } from '../../../core/agent/testing.ts';
+import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
+import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
+import { encodeCommand } from '../../../core/orchestrator/state/commands.ts';
+import { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { INIT, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
+import { volumeViews } from './volume-requests.ts';
+
+const [X, Y] = ['a'.repeat(16), 'b'.repeat(16)];
+const volumes = [{ name: 'data', path: 'data' }];
+const db = (more = {}) => web({ replicas: 1, volumes, ...more }, 'db');
+const accept = { type: 'acceptVolumeLoss', owner: 'db', name: 'data' } as const;
+const data = (id: string, state: VolumeReport['state'], name = 'db/data') => ({ name, id, state });
+
+function report(site: TestOrchestrator, child: string, ...reports: VolumeReport[]): void {
+  site.report(child, [], [], { volumes: reports });
+  site.pass(1_000, ...site.core.state.children.keys());
+}
+
+const knownAt = (site: TestOrchestrator, child: string) =>
+  [...(site.told.get(child)?.values() ?? [])].map(({ knownVolumes }) => knownVolumes);
+const problems = ({ core }: TestOrchestrator) =>
+  volumeViews(core.state).map(({ child, problem }) => `${child} ${problem ?? 'ok'}`);
+
+function restore(site: TestOrchestrator): void {
+  const command = { type: 'recovered', epoch: 'e1', id: 'r', name: 'r', former: [] } as const;
+  const entry = encodeCommand({ atMs: site.nowMs, command });
+  site.step({ type: 'entryCommitted', index: site.entries.length + 1, data: entry });
+}
+
+/** `db` has run on n1 with the volume X. */
+function used(): TestOrchestrator {
+  const site = new TestOrchestrator();
+  site.node('n1');
+  site.request(db());
+  site.obey('n1');
+  report(site, 'n1', data(X, 'present'));
+  return site;
+}
+
+test('a reported id is written once, survives a snapshot, and returns with the assignment', () => {
+  const site = used();
+  expect(knownAt(site, 'n1')).toEqual([[{ name: 'data', id: X }]]);
+  site.pass(20_000, 'n1');
+  const { length } = site.entries;
+  report(site, 'n1', data(X, 'present'));
+  expect(site.entries).toHaveLength(length);
+  const copy = OrchestratorState.fromJSON(JSON.parse(JSON.stringify(site.core.state)), INIT.hash);
+  expect(volumeViews(copy)).toMatchObject([{ id: X }]);
+});
+
+test('only a missing volume can be given up, and data that returns in time is kept', () => {
+  const site = used();
+  expect(site.request(accept)).toMatchObject({ error: { code: 'not_found' } });
+  report(site, 'n1', data(X, 'missing'));
+  expect(problems(site)).toEqual(['n1 missing']);
+  expect(site.core.eventsAfter(0)).toContainEqual(
+    expect.objectContaining({ level: 'warning', message: 'is missing on n1' }),
+  );
+  site.request(accept);
+  report(site, 'n1', data(X, 'missing'));
+  expect(knownAt(site, 'n1')).toEqual([[{ name: 'data', id: X, isLost: true }]]);
+  report(site, 'n1', data(X, 'present'));
+  expect(knownAt(site, 'n1')).toEqual([[{ name: 'data', id: X }]]);
+  expect(problems(site)).toEqual(['n1 ok']);
+});
+
+test('a node that is reinstalled under its name has to show the old volume', () => {
+  const site = used();
+  site.request({ type: 'removeChild', child: 'n1' });
+  site.versions.clear();
+  site.node('n1');
+  report(site, 'n1', data(Y, 'found'));
+  expect(knownAt(site, 'n1')).toEqual([[{ name: 'data', id: X }]]);
+  expect(problems(site)).toEqual(['n1 missing']);
+  site.request(accept);
+  report(site, 'n1', data(Y, 'found'));
+  expect(knownAt(site, 'n1')).toEqual([[{ name: 'data', id: Y }]]);
+});
+
+test('a loss is accepted for one site at a time', () => {
+  const root = new TestOrchestrator();
+  for (const name of ['jena', 'ulm']) root.cluster(name, ['box']);
+  root.request(db({ replicas: 'per-cluster' }));
+  report(root, 'jena', data(X, 'missing'));
+  report(root, 'ulm', data(Y, 'missing'));
+  expect(root.request(accept)).toMatchObject({ error: { code: 'conflict' } });
+  root.request({ ...accept, child: 'ulm' });
+  expect(problems(root)).toEqual(['jena missing', 'ulm loss-accepted']);
+});
+
+test('an unknown volume is listed, and the service of its name goes there', () => {
+  const site = new TestOrchestrator();
+  for (const name of ['n1', 'n2', 'n3']) site.node(name);
+  report(site, 'n2', data(X, 'found'));
+  expect(problems(site)).toEqual(['n2 unknown']);
+  site.request(db());
+  expect(site.on('n2')).toEqual(['db-1']);
+  expect(problems(site)).toEqual(['n2 ok']);
+});
+
+test('an unknown volume does not take a service away from the data that it has used', () => {
+  const site = used();
+  site.node('n2');
+  report(site, 'n2', data(Y, 'present'));
+  site.request(db({ env: { VERSION: '2' } }));
+  site.obey('n1', 'n2');
+  expect(site.on('n1')).toEqual(['db-2']);
+});
+
+test('a report from before a deletion does not bring the volume back', () => {
+  const site = used();
+  site.request({ type: 'deleteService', name: 'db' });
+  site.obey('n1');
+  site.request({ type: 'deleteVolume', owner: 'db', name: 'data', child: 'n1' });
+  report(site, 'n1', data(X, 'present'));
+  expect(problems(site)).toEqual([]);
+  site.request(db());
+  expect(knownAt(site, 'n1')).toEqual([undefined]);
+});
+
+test.each(['connects', 'is cordoned'])(
+  'after a restore, a new volume waits until an offline node %s',
+  (end) => {
+    const site = new TestOrchestrator();
+    for (const name of ['n1', 'n2']) site.node(name);
+    site.step({ type: 'childLinkClosed', child: 'n2' });
+    restore(site);
+    site.request(db());
+    site.pass(60_000, 'n1');
+    const [id = ''] = site.core.state.instances.keys();
+    expect(site.view(id).reason).toMatch(/^waits for n2, which may have its volume data/);
+    if (end === 'connects') {
+      site.hello('n2');
+      report(site, 'n2', data(X, 'present'));
+    } else site.request({ type: 'cordonChild', child: 'n2', cordoned: true });
+    site.pass(1_000, 'n1');
+    expect(site.view(id).child).toBe(end === 'connects' ? 'n2' : 'n1');
+  },
+);
+
+describe('containers without a declared volume', () => {
+  const specOf = (more = {}) =>
+    serviceSpecSchema.parse({ runtime: 'container', image: 'db:1', ...more });
+  const container = (name: string, more = {}) =>
+    ({ type: 'applyService', name, labels: {}, spec: specOf(more) }) as const;
+  const mount = (readOnly: boolean) => ({
+    mounts: [{ source: '/srv/db', target: '/db', readOnly }],
+  });
+  const folders = { ...data(X, 'present', 'db/host-folders'), folders: ['/srv/db'] };
+
+  function twoNodes(): TestOrchestrator {
+    const site = new TestOrchestrator();
+    site.runtimes = ['container'];
+    for (const name of ['n1', 'n2']) site.node(name);
+    return site;
+  }
+
+  test.each([
+    ['writes a host folder', container('db', mount(false)), folders],
+    ['reads the host folder of another', container('backup', mount(true)), folders],
+    ['has a VOLUME in its image', container('db'), data(X, 'present', 'db/image-volumes')],
+  ])('after a restore, a newer service that %s returns to its data', (_, request, reported) => {
+    const site = twoNodes();
+    site.step({ type: 'childLinkClosed', child: 'n2' });
+    restore(site);
+    site.request(request);
+    site.pass(60_000, 'n1');
+    const [id = ''] = site.core.state.instances.keys();
+    expect(site.view(id).reason).toMatch(/^waits for n2, which may have its/);
+    site.hello('n2');
+    report(site, 'n2', reported);
+    expect(site.view(id).child).toBe('n2');
+  });
+
+  test('a stateless service from the backup still fails over', () => {
+    const site = twoNodes();
+    site.request(container('web'));
+    site.obey('n1', 'n2');
+    const [home = '', other = ''] = site.on('n1').length > 0 ? ['n1', 'n2'] : ['n2', 'n1'];
+    site.step({ type: 'childLinkClosed', child: home });
+    restore(site);
+    site.pass(120_000, other);
+    expect(site.on(other)).toHaveLength(1);
+  });
+
+  test('a site passes host folders on to its parent, and never reports them as missing', () => {
+    const site = twoNodes();
+    report(site, 'n1', { ...folders, name: 'db.1/host-folders' });
+    expect(site.core.state.volumes.ids.forParent).toEqual([folders]);
+    report(site, 'n1');
+    expect(site.core.state.volumes.ids.forParent).toBeUndefined();
+  });
+
+  test('the paths in a report are limited, and the volumes beyond the limit still count', () => {
+    const site = twoNodes();
+    const long = (name: string) => ({ ...folders, name, folders: [`/${'a'.repeat(20_000)}`] });
+    report(site, 'n1', long('a/host-folders'), long('b/host-folders'));
+    const sets = site.core.state.volumes.all();
+    expect(sets.map((set) => set.folders?.length)).toEqual([1, undefined]);
+  });
+
+  test('a reinstalled site waits for the VOLUME that its parent expects', () => {
+    const site = twoNodes();
+    const spec = specOf({ replicas: 'per-cluster' });
+    const knownVolumes = [{ name: 'image-volumes', id: X }];
+    site.fromParent({ id: 'db-7', service: 'db', spec, knownVolumes });
+    site.pass(1_000, 'n1', 'n2');
+    expect([...site.on('n1'), ...site.on('n2')]).toEqual([]);
+    report(site, 'n2', data(X, 'found', 'db.1/image-volumes'));
+    expect(site.on('n2')).toHaveLength(1);
+  });
+});
+
+/** A reinstalled site, whose parent expects the volume X there. */
+function reinstalledSite() {
+  const site = new TestOrchestrator();
+  for (const name of ['n1', 'n2']) site.node(name);
+  const { spec } = assignment('db-7', { volumes });
+  const assigned = {
+    id: 'db-7',
+    service: 'db',
+    spec: { ...spec, replicas: 'per-cluster' },
+  } as const;
+  site.fromParent({ ...assigned, knownVolumes: [{ name: 'data', id: X }] });
+  site.pass(1_000, 'n1', 'n2');
+  expect(site.reportToParent('db-7')?.reason).toContain('tendril volume accept-loss db/data');
+  return { site, assigned, placed: () => [...site.on('n1'), ...site.on('n2')] };
+}
+
+test('a site places no instance until a node has the volume that the parent expects', () => {
+  const { placed, site } = reinstalledSite();
+  report(site, 'n1', data(Y, 'found', 'other.1/data'));
+  expect(placed()).toEqual([]);
+  report(site, 'n2', data(X, 'found', 'db.1/data'));
+  expect(site.on('n2')).toHaveLength(1);
+  expect(site.saidToParent.findLast((one) => one.volumes)?.volumes).toEqual([
+    data(Y, 'found', 'other/data'),
+    data(X, 'found'),
+  ]);
+});
+
+test.each(['parent', 'site'])('the loss of that volume can be accepted at the %s', (where) => {
+  const { assigned, placed, site } = reinstalledSite();
+  if (where === 'site') site.request({ ...accept, owner: 'db.1' });
+  else site.fromParent({ ...assigned, knownVolumes: [{ name: 'data', id: X, isLost: true }] });
+  site.pass(1_000, 'n1', 'n2');
+  expect(placed()).toHaveLength(1);
+});

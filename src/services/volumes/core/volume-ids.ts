@@ -1,0 +1,301 @@
+/**
+ * Records the volumes that children report, and passes their ids down with assignments (ADR 0057).
+ *
+ *  R12. No instance gets a new volume in the place of one that has been used, unless an operator
+ *       has accepted the loss, deleted the volume or removed its child.
+ */
+import { isEqual } from '../../../core/base/equal.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { ok } from '../../../core/base/result.ts';
+import {
+  describeWayOut,
+  type KnownVolume,
+  type VolumeReport,
+} from '../../../core/model/messages/volume-ids.ts';
+import { hostFoldersOf } from '../../../core/model/spec/host-folders.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import {
+  hasState,
+  IMAGE_VOLUMES,
+  keepsImageVolumes,
+  possibleVolumesOf,
+  volumeOwner,
+} from '../../../core/model/spec/volume.ts';
+import type { RefusalView } from '../../../core/model/views/views.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import {
+  type RequestHandler,
+  refuseRequest,
+} from '../../../core/orchestrator/state/request-handler.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { Demand } from '../../../core/placement/requirement.ts';
+import { OWN_NODES } from '../../reconcile/core/places.ts';
+import { assignmentOf, reviseAssignment } from '../../reconcile/core/services.ts';
+import { mergeReports, type VolumeRecord } from './volume-id-table.ts';
+import { servicesOf } from './volume-requests.ts';
+import {
+  addFolders,
+  claimVolumes,
+  describeVolumes,
+  ownerOf,
+  WAITS_FOR_VOLUMES,
+} from './volumes.ts';
+
+/** For the assignment of the instance. Undefined: there are none. */
+export function knownVolumesOf(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+): KnownVolume[] | undefined {
+  const records = state.volumes.ids.of(instance.child ?? '');
+  if (records.length === 0) return undefined;
+  const owner = ownerOf(state, instance);
+  const known = possibleVolumesOf(state.specOf(instance)).flatMap((name) =>
+    records.flatMap(({ id, ...record }): KnownVolume[] => {
+      if (record.name !== `${owner}/${name}` || record.state === 'deleted') return [];
+      return [record.state === 'lost' ? { name, id, isLost: true } : { name, id }];
+    }),
+  );
+  known.sort((a, b) => Number(b.isLost ?? false) - Number(a.isLost ?? false));
+  return known.length > 0 ? known.slice(0, limits.assignedVolumeIds) : undefined;
+}
+
+/** A free node that has joined a formed cluster reports its volumes there instead. */
+function recordsAfter(
+  { formations, volumes }: OrchestratorState,
+  child: string,
+  reports: readonly VolumeReport[],
+): readonly VolumeRecord[] {
+  return formations.clusterOf(child) ? [] : mergeReports(volumes.ids.of(child), reports);
+}
+
+/** Whether `recordVolumes` would change the state. */
+export function isNews(
+  state: OrchestratorState,
+  child: string,
+  reports: readonly VolumeReport[],
+): boolean {
+  const member = state.children.get(child);
+  if (!member) return false;
+  const records = state.volumes.ids.of(child);
+  return (
+    member.awaitsVolumeReport === true ||
+    !isEqual(recordsAfter(state, child, reports), records) ||
+    records.some((record) => isAdoptable(state, child, record))
+  );
+}
+
+/** Applies a child's report of all its volumes. */
+export function recordVolumes(
+  state: OrchestratorState,
+  { child, reports }: { readonly child: string; readonly reports: readonly VolumeReport[] },
+  changes: Changes,
+  atMs: number,
+): void {
+  const member = state.children.get(child);
+  if (!member) return;
+  member.awaitsVolumeReport = undefined;
+  const before = new Map(state.volumes.ids.of(child).map((one) => [one.id, one.state]));
+  const records = recordsAfter(state, child, reports);
+  setRecords(state, child, records, changes);
+  for (const record of records) {
+    const subject = `volume/${record.name}`;
+    const wasMissing = ['missing', 'lost'].includes(before.get(record.id) ?? '');
+    if (record.state === 'missing' && !wasMissing)
+      changes.event(subject, `is missing on ${child}`, 'warning');
+    if (record.state === 'present' && wasMissing) changes.event(subject, `is back on ${child}`);
+    if (!isAdoptable(state, child, record)) continue;
+    const [owner = '', name = ''] = record.name.split('/');
+    state.volumes.adopt({ owner, child, name, atMs });
+    const isInUse = name === IMAGE_VOLUMES && claimImageVolumes(state, owner, child, changes, atMs);
+    if (record.state !== 'missing' && !isInUse) changes.event(subject, `found on ${child}`);
+  }
+  for (const { folders, name, state: now } of records)
+    if (folders && now !== 'deleted') addFolders(state, name.split('/')[0] ?? '', child, folders);
+  const recorded = new Set(records.map(({ name }) => name));
+  for (const set of state.volumes.all()) {
+    if (set.child !== child) continue;
+    const names = set.names.filter((name) => recorded.has(`${set.owner}/${name}`));
+    set.isUsed ||= names.length > 0;
+    if (set.isUnknown) set.names = names;
+    if (set.names.length === 0) state.volumes.remove(set);
+  }
+  changes.capacityFreed = true; // instances may have waited for this report
+}
+
+/**
+ * Binds the instances at a child to the `VOLUME`s of their image, which the child has just
+ * reported. Returns false if there are no such instances.
+ */
+function claimImageVolumes(
+  state: OrchestratorState,
+  owner: string,
+  child: string,
+  changes: Changes,
+  atMs: number,
+): boolean {
+  const instances = state.instancesOn(child).filter((one) => ownerOf(state, one) === owner);
+  for (const instance of instances) {
+    claimVolumes(state, instance, atMs);
+    changes.changedServices.add(instance.service);
+    changes.changedInstances.add(instance.id);
+    changes.event(`instance/${instance.id}`, `stays on ${child}: its image has a VOLUME`);
+  }
+  return instances.length > 0;
+}
+
+/** Reports fill at most half of the table, so that a hostile child cannot block new services. */
+function isAdoptable(state: OrchestratorState, child: string, record: VolumeRecord): boolean {
+  const [owner = '', name = ''] = record.name.split('/');
+  const sets = state.volumes.of(owner).filter((set) => set.child === child);
+  return (
+    record.state !== 'deleted' &&
+    !sets.some(({ names }) => names.includes(name)) &&
+    state.volumes.size < limits.volumeSets / 2
+  );
+}
+
+/** Also sends the child the assignments whose ids have changed. */
+function setRecords(
+  state: OrchestratorState,
+  child: string,
+  records: readonly VolumeRecord[],
+  changes: Changes,
+): void {
+  const instances = state.instancesOn(child);
+  const before = instances.map((instance) => knownVolumesOf(state, instance));
+  state.volumes.ids.set(child, records);
+  for (const [at, instance] of instances.entries())
+    if (!isEqual(before[at], knownVolumesOf(state, instance)))
+      reviseAssignment(state, instance, changes);
+}
+
+function markLost(
+  state: OrchestratorState,
+  child: string,
+  isMeant: (record: VolumeRecord) => boolean,
+  changes: Changes,
+): void {
+  const before = state.volumes.ids.of(child);
+  const lost = before.filter((record) => record.state === 'missing' && isMeant(record));
+  if (lost.length === 0) return;
+  const records = before.map((one) =>
+    lost.includes(one) ? { ...one, state: 'lost' as const } : one,
+  );
+  setRecords(state, child, records, changes);
+  for (const name of new Set(lost.map((record) => record.name)))
+    changes.event(`volume/${name}`, `its loss on ${child} is accepted`, 'warning');
+}
+
+export const acceptVolumeLoss: RequestHandler<'acceptVolumeLoss'> = (state, request, changes) => {
+  const { child, name, owner } = request;
+  const volume = `${owner}/${name}`;
+  const { ids } = state.volumes;
+  const childrenWhere = (wanted: VolumeRecord['state']) =>
+    (child === undefined ? ids.children() : [child]).filter(
+      (one) =>
+        state.children.has(one) &&
+        ids.of(one).some((record) => record.name === volume && record.state === wanted),
+    );
+  const [missing, ...others] = childrenWhere('missing');
+  if (others.length > 0) {
+    const children = [missing, ...others].join(', ');
+    return refuseRequest(
+      'conflict',
+      `volume ${volume} is missing on ${children}; choose with --on`,
+    );
+  }
+  // In a cluster that has no record of the volume, only the parent expects it.
+  const waiting = servicesOf(state, owner).filter((one) => findAbsent(state, one).includes(name));
+  if (missing === undefined && waiting.length === 0)
+    return childrenWhere('lost').length > 0
+      ? ok({ effect: 'unchanged', name: volume })
+      : refuseRequest('not_found', `missing volume ${volume}${child ? ` on ${child}` : ''}`);
+  if (missing !== undefined) markLost(state, missing, (one) => one.name === volume, changes);
+  for (const service of servicesOf(state, owner)) {
+    service.knownVolumes &&= service.knownVolumes.filter((one) => one.name !== name);
+    changes.changedServices.add(service.key);
+  }
+  return ok({ effect: 'changed', name: volume });
+};
+
+/** In a cluster: takes the ids in an assignment of the parent, and the losses that it accepts. */
+export function takeKnownVolumes(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  known: readonly KnownVolume[] | undefined,
+  changes: Changes,
+): void {
+  service.knownVolumes = known;
+  const owner = volumeOwner(`${assignmentOf(service)}.0`, service.service);
+  for (const { id, isLost, name } of known ?? [])
+    for (const child of isLost ? state.volumes.ids.children() : [])
+      markLost(state, child, (one) => one.id === id && one.name === `${owner}/${name}`, changes);
+}
+
+/** In a cluster: the volumes that the parent expects here, and that no node has used or found. */
+function findAbsent(state: OrchestratorState, service: ServiceRecord): string[] {
+  const expected = service.knownVolumes?.filter(({ isLost }) => !isLost) ?? [];
+  const owner = volumeOwner(`${assignmentOf(service)}.0`, service.service);
+  return [...new Set(expected.map(({ name }) => name))].filter(
+    (name) =>
+      !state.volumes.ids
+        .named(`${owner}/${name}`)
+        .some((one) => one.state !== 'found' || expected.some(({ id }) => id === one.id)),
+  );
+}
+
+interface VolumeDemand {
+  readonly service: ServiceRecord;
+  readonly spec: ServiceSpec;
+  readonly demand: Demand;
+  /** See places.ts. */
+  readonly place: string | undefined;
+  /** Whether no child is known to have volumes for the instance. */
+  readonly isNew: boolean;
+}
+
+/**
+ * Whether a spec without state may still depend on data that a restored log does not know: in the
+ * `VOLUME` of its image, or in a host folder that it reads. Services from the backup are exempt, so
+ * that they still fail over. So are those of the parent, which sends the ids of their volumes.
+ */
+function mayHaveUnknownData(service: ServiceRecord, spec: ServiceSpec): boolean {
+  if (service.isRestored || service.owner !== 'user') return false;
+  return keepsImageVolumes(spec) || hostFoldersOf(spec).length > 0;
+}
+
+/** Whether `findAwaitedVolumes` may hold back an instance of a spec without state. */
+export function mayAwaitVolumes(state: OrchestratorState, key: string, spec: ServiceSpec): boolean {
+  const service = keepsImageVolumes(spec) && state.services.get(key);
+  if (!service) return false;
+  if (findAbsent(state, service).length > 0) return true;
+  if (!mayHaveUnknownData(service, spec)) return false;
+  for (const child of state.children.values()) if (child.awaitsVolumeReport) return true;
+  return false;
+}
+
+/** R12: why the instance has to wait for its data before it gets a place. Null: it need not. */
+export function findAwaitedVolumes(
+  state: OrchestratorState,
+  { demand, isNew, place, service, spec }: VolumeDemand,
+): RefusalView | null {
+  const [absent] = findAbsent(state, service);
+  if (absent !== undefined) {
+    const wayOut = describeWayOut(service.service, absent);
+    const detail = `had its volume ${absent}, but finds it on no node; ${wayOut}`;
+    return { child: state.name, kind: WAITS_FOR_VOLUMES, detail };
+  }
+  const hasOwnChild = place !== undefined && place !== OWN_NODES;
+  if (!isNew || hasOwnChild || !(hasState(spec) || mayHaveUnknownData(service, spec))) return null;
+  for (const { awaitsVolumeReport, cordoned, record } of state.children.values()) {
+    const { isFree, kind, name } = record;
+    if (!awaitsVolumeReport || cordoned || isFree) continue;
+    const wanted = demand.cluster ?? (kind === 'node' ? demand.node : null) ?? name;
+    if (wanted !== name || (place === OWN_NODES && kind !== 'node')) continue;
+    const why = 'has not connected since the restore; cordon it to start without it';
+    const detail = `may have its ${describeVolumes(spec)}, but ${why}`;
+    return { child: name, kind: WAITS_FOR_VOLUMES, detail };
+  }
+  return null;
+}

@@ -1,0 +1,130 @@
+/** Finds places for instances with volumes or host folders (S6, R9, R10). */
+
+import { must } from '../../../core/base/assert.ts';
+import { ok, type Result, refused } from '../../../core/base/result.ts';
+import { hostFoldersOf } from '../../../core/model/spec/host-folders.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { RefusalView } from '../../../core/model/views/views.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { explainPermanently } from '../../../core/placement/explain.ts';
+import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
+import { OWN_NODES } from '../../reconcile/core/places.ts';
+import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
+import { type FolderHomes, findFolderHomes } from './shared-folders.ts';
+import { findAwaitedVolumes, mayAwaitVolumes } from './volume-ids.ts';
+import {
+  deletingVolume,
+  describeVolumes,
+  type GivenPlace,
+  isStateful,
+  ownerOf,
+  refusalsOfKeepers,
+  volumePlaces,
+} from './volumes.ts';
+
+type Found = Result<PlacementResult, readonly RefusalView[]>;
+
+interface VolumeRequest extends PlacementRequest {
+  readonly exclude: ReadonlyMap<string, string>;
+  /** The place beside another service. Present data counts more. */
+  readonly nearPlace: string | undefined;
+  readonly demand: Demand;
+}
+
+/** The refusals that follow from where the user wants a service to run. */
+const BY_PLACEMENT: readonly string[] = ['cluster', 'node', 'labels', 'location', 'area'];
+
+export class VolumePlacer {
+  readonly #state: OrchestratorState;
+  /** The places that instances have got in this round. */
+  readonly #given = new Map<string, GivenPlace>();
+
+  constructor(state: OrchestratorState) {
+    this.#state = state;
+  }
+
+  beginRound(): void {
+    this.#given.clear();
+  }
+
+  /** Whether `find` and `notePlace` apply to instances of this spec. */
+  handles(spec: ServiceSpec, { service }: PlacementRequest): boolean {
+    return (
+      isStateful(this.#state, service, spec) ||
+      hostFoldersOf(spec).length > 0 ||
+      mayAwaitVolumes(this.#state, service, spec)
+    );
+  }
+
+  /**
+   * `findAmong`: finds a place among these children. Empty: among all. Returns null if no data
+   * restricts the instance.
+   */
+  find(
+    spec: ServiceSpec,
+    { exclude: refusing, demand, nearPlace, ...request }: VolumeRequest,
+    all: Iterable<Candidate>,
+    findAmong: (
+      request: PlacementRequest,
+      exclude: ReadonlyMap<string, string>,
+      children: readonly string[],
+    ) => Found,
+  ): Found | null {
+    const hasData = isStateful(this.#state, request.service, spec);
+    const asked = { id: request.instance, service: request.service, place: request.place };
+    const candidates = [...all];
+    const { keepers, userAt } = hasData
+      ? volumePlaces(this.#state, asked, this.#given)
+      : { keepers: [], userAt: () => null };
+    const service = must(this.#state.services.get(request.service), 'a service');
+    const volumeDemand = { service, spec, demand, place: request.place, isNew: !keepers.length };
+    const awaited = findAwaitedVolumes(this.#state, volumeDemand);
+    if (awaited) return refused([awaited]);
+    const owner = ownerOf(this.#state, asked);
+    const exclude = new Map(refusing);
+    for (const { kind, name } of candidates) {
+      const user = userAt(name, kind, spec);
+      if (user !== null) exclude.set(name, `has ${user}, which uses the same volumes`);
+      const volume = deletingVolume(this.#state, owner, spec, name);
+      if (volume !== null)
+        exclude.set(name, `has begun to delete it; to finish: tendril delete volume ${volume}`);
+    }
+    const homes =
+      keepers.length > 0
+        ? ok({ children: keepers, what: `its ${describeVolumes(spec)}` })
+        : this.#findHomes(spec, request, demand, candidates);
+    if (!homes.ok) return homes;
+    const { children, what } = homes.value;
+    if (!hasData && children.length === 0) return null;
+    const place = children.length > 0 ? request.place : nearPlace;
+    const found = findAmong({ ...request, place }, exclude, children);
+    if (found.ok || children.length === 0) return found;
+    return refused(refusalsOfKeepers(children, found.error, what));
+  }
+
+  /** Records a placement, so that the following ones of this round take it into account. */
+  notePlace(spec: ServiceSpec, { instance: id, service }: PlacementRequest, child: string): void {
+    this.#given.set(id, { owner: ownerOf(this.#state, { id, service }), service, spec, child });
+  }
+
+  #findHomes(
+    spec: ServiceSpec,
+    { instance: id, place, service }: PlacementRequest,
+    demand: Demand,
+    candidates: readonly Candidate[],
+  ): Result<FolderHomes, readonly RefusalView[]> {
+    if (place !== undefined && place !== OWN_NODES) return ok({ children: [], what: '' });
+    const byName = new Map(candidates.map((candidate) => [candidate.name, candidate]));
+    const isEligible = (child: string) => {
+      const kind = this.#state.children.get(child)?.record.kind;
+      if (place === OWN_NODES && kind !== 'node') return false;
+      const candidate = byName.get(child);
+      if (candidate)
+        return !BY_PLACEMENT.includes(explainPermanently(demand, candidate)?.kind ?? '');
+      // Only the name of this child is known. In doubt, the instance waits for it.
+      return (demand.cluster ?? (kind === 'node' ? demand.node : null) ?? child) === child;
+    };
+    const given = [...this.#given].flatMap(([other, one]) => (other === id ? [] : one));
+    return findFolderHomes(this.#state, { id, service, spec, given, isEligible });
+  }
+}

@@ -1,0 +1,156 @@
+/** What operators see of volumes, and how they delete them. */
+import { ok, type Result } from '../../../core/base/result.ts';
+import type { RequestRefusal } from '../../../core/model/requests.ts';
+import { HOST_FOLDERS, volumeOwner } from '../../../core/model/spec/volume.ts';
+import type { VolumeView } from '../../../core/model/views/views.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type {
+  InstanceRecord,
+  ServiceRecord,
+  VolumeSet,
+} from '../../../core/orchestrator/state/records.ts';
+import {
+  type RequestHandler,
+  refuseRequest,
+} from '../../../core/orchestrator/state/request-handler.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { isForEachPlace } from '../../reconcile/core/places.ts';
+import { assignmentOf } from '../../reconcile/core/services.ts';
+import { hasVolumes, ownerOf, usedVolumesOf } from './volumes.ts';
+
+/** The first step, before the child deletes the data. From now on no instance gets the volume. */
+export const beginVolumeDeletion: RequestHandler<'beginVolumeDeletion'> = (
+  state,
+  request,
+  changes,
+) => {
+  const { child, name, owner } = request;
+  const sets = deletableSets(state, request);
+  if (!sets.ok) return sets;
+  for (const set of sets.value) set.deleting = [...new Set([...(set.deleting ?? []), name])];
+  changes.event(`volume/${owner}/${name}`, `is being deleted on ${child}`);
+  return ok({ effect: 'changed', name: `${owner}/${name}` });
+};
+
+/** The last step: its child has deleted the data. */
+export const deleteVolume: RequestHandler<'deleteVolume'> = (state, request, changes) => {
+  const { child, name, owner } = request;
+  const sets = deletableSets(state, request);
+  if (!sets.ok) return sets;
+  const what = `${owner}/${name}`;
+  for (const set of sets.value) {
+    set.names = set.names.filter((one) => one !== name);
+    set.deleting &&= set.deleting.filter((one) => one !== name);
+    set.leftBy &&= set.leftBy.filter((one) => one.name !== name);
+    if (name === HOST_FOLDERS) set.folders = undefined;
+    if (set.names.length === 0) state.volumes.remove(set);
+  }
+  const records = state.volumes.ids.of(child);
+  state.volumes.ids.set(
+    child,
+    records.map((record) => (record.name === what ? { ...record, state: 'deleted' } : record)),
+  );
+  for (const service of servicesOf(state, owner)) changes.changedServices.add(service.key);
+  changes.event(`volume/${what}`, `deleted on ${child}`);
+  return ok({ effect: 'deleted', name: what });
+};
+
+function deletableSets(
+  state: OrchestratorState,
+  { child, name, owner }: { readonly child: string; readonly name: string; readonly owner: string },
+): Result<readonly VolumeSet[], RequestRefusal> {
+  const sets = state.volumes
+    .of(owner)
+    .filter((set) => set.child === child && set.names.includes(name));
+  if (sets.length === 0) return refuseRequest('not_found', `volume ${owner}/${name} on ${child}`);
+  const reason = whyKept(state, owner, name, child);
+  return reason === null ? ok(sets) : refuseRequest('conflict', reason);
+}
+
+/** Why the volume cannot be deleted now, for a person to read. Null: it can. */
+export function whyKept(
+  state: OrchestratorState,
+  owner: string,
+  name: string,
+  child: string,
+): string | null {
+  for (const service of servicesOf(state, owner)) {
+    const users = state
+      .instancesOf(service.key)
+      .filter((one) => usedVolumesOf(state, service.key, state.specOf(one)).includes(name));
+    const user = users.find((one) => one.child === child);
+    if (user) return `volume ${owner}/${name} on ${child} is used by ${user.id}`;
+    // A service that was applied meanwhile waits for the end of the deletion.
+    if (state.volumes.isDeleting(owner, name, child)) continue;
+    const spec = service.specs.get(service.generation);
+    const placed = users.filter((one) => one.leaving === null && one.child !== null).length;
+    const isComplete = placed >= service.replicas && spec && !isForEachPlace(spec);
+    if (
+      !service.deleting &&
+      !isComplete &&
+      spec &&
+      usedVolumesOf(state, service.key, spec).includes(name)
+    )
+      return `service ${service.key} needs its volume ${name}; delete the service first`;
+  }
+  return null;
+}
+
+/** The services that have volumes of this owner: one, or in a cluster one for each assignment. */
+export function servicesOf(state: OrchestratorState, owner: string): readonly ServiceRecord[] {
+  const own = state.services.get(owner);
+  if (own) return [own];
+  const [name = ''] = owner.split('.');
+  return state
+    .servicesOfParent(name)
+    .filter((one) => volumeOwner(`${assignmentOf(one)}.0`, one.service) === owner);
+}
+
+/** An operator has given up the child. Its ids are kept, in case the name returns without data. */
+export function forgetVolumesOf(state: OrchestratorState, child: string, changes: Changes): void {
+  state.volumes.ids.childRemoved(child);
+  for (const set of state.volumes.all()) {
+    if (set.child !== child) continue;
+    state.volumes.remove(set);
+    for (const { key } of servicesOf(state, set.owner)) changes.changedServices.add(key);
+    for (const name of set.names)
+      changes.event(`volume/${set.owner}/${name}`, `lost with ${child}`, 'warning');
+  }
+}
+
+export function volumeViews(state: OrchestratorState): VolumeView[] {
+  const users = new Map<string, InstanceRecord[]>();
+  const keyOf = ({ child, owner }: Pick<VolumeSet, 'child' | 'owner'>) => `${owner} ${child}`;
+  for (const instance of state.instances.values()) {
+    if (instance.child === null || !hasVolumes(state, instance)) continue;
+    const key = keyOf({ owner: ownerOf(state, instance), child: instance.child });
+    users.set(key, [...(users.get(key) ?? []), instance]);
+  }
+  return state.volumes.all().flatMap((set) => {
+    const user = users.get(keyOf(set))?.shift();
+    return set.names.map((name) => ({
+      name: `${set.owner}/${name}`,
+      child: set.child,
+      instance: user?.id ?? null,
+      createdAtMs: set.createdAtMs,
+      ...identityOf(state, set, name),
+    }));
+  });
+}
+
+function identityOf(
+  state: OrchestratorState,
+  { child, isUnknown, owner }: VolumeSet,
+  name: string,
+): Pick<VolumeView, 'id' | 'problem'> {
+  if (name === HOST_FOLDERS) return isUnknown ? { problem: 'unknown' } : {};
+  const records = state.volumes.ids
+    .of(child)
+    .filter((record) => record.name === `${owner}/${name}` && record.state !== 'deleted');
+  const missing = records.find((record) => record.state === 'missing');
+  if (missing) return { id: missing.id, problem: 'missing' };
+  const lost = records.find((record) => record.state === 'lost');
+  if (lost) return { id: lost.id, problem: 'loss-accepted' };
+  const [first] = records;
+  return { ...(first && { id: first.id }), ...(isUnknown && { problem: 'unknown' }) };
+}

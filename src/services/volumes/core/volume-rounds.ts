@@ -1,0 +1,81 @@
+/** The leader writes to the log what children report about their volumes, when it has changed. */
+import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
+import type { ObservedChild } from '../../../core/orchestrator/children/observed-child.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { ProposalTracker } from '../../../core/orchestrator/leadership/proposal-tracker.ts';
+import type { Rounds } from '../../../core/orchestrator/rounds.ts';
+import type { VolumeRecord } from './volume-id-table.ts';
+import { isNews } from './volume-ids.ts';
+
+/** An entry takes no further child once it has this many reports. */
+const REPORTS_PER_ENTRY = 1_000;
+const NONE: readonly VolumeReport[] = [];
+
+interface ChildVolumes {
+  readonly child: string;
+  readonly reports: readonly VolumeReport[];
+}
+
+export class VolumeRounds implements Rounds {
+  readonly #context: OrchestratorContext;
+  readonly #proposals: ProposalTracker;
+  /** The reports and records that agreed at the last check, so that an idle check is cheap. */
+  readonly #agreed = new WeakMap<
+    ObservedChild,
+    { readonly reports: readonly VolumeReport[]; readonly records: readonly VolumeRecord[] }
+  >();
+  #inFlight: number | null = null;
+  #isDue = false;
+
+  constructor(context: OrchestratorContext, proposals: ProposalTracker) {
+    this.#context = context;
+    this.#proposals = proposals;
+  }
+
+  /** On demand, another replica may have recorded them since. */
+  get isAnyDue(): boolean {
+    return this.#isDue && this.#findNews().length > 0;
+  }
+
+  decide(): void {
+    if (this.#inFlight !== null || !this.#isDue) return;
+    this.#isDue = false;
+    const children = this.#findNews();
+    if (children.length > 0)
+      this.#inFlight = this.#proposals.propose({ type: 'volumesReported', children });
+  }
+
+  committed(proposal: number): void {
+    if (proposal === this.#inFlight) this.#inFlight = null;
+  }
+
+  /** The next check finds the same again. */
+  dropped(proposal: number): void {
+    this.committed(proposal);
+  }
+
+  /** Called every half second. */
+  resume(): void {
+    this.#isDue = this.#findNews().length > 0;
+  }
+
+  #findNews(): readonly ChildVolumes[] {
+    const { features, observations, state } = this.#context;
+    const news: ChildVolumes[] = [];
+    let count = 0;
+    for (const [child, link] of observations.children) {
+      const hasLeft = state.formations.clusterOf(child) !== undefined;
+      if (link.session === null && !hasLeft) continue;
+      const reports = (hasLeft ? NONE : link.volumes) ?? NONE;
+      const records = state.volumes.ids.of(child);
+      const agreed = this.#agreed.get(link);
+      if (agreed?.reports === reports && agreed.records === records) continue;
+      if (isNews(state, child, reports)) {
+        news.push({ child, reports });
+        count += 1 + reports.length;
+      } else this.#agreed.set(link, { reports, records });
+      if (count >= REPORTS_PER_ENTRY) break;
+    }
+    return news.length > 0 && features.has('scale') ? news : [];
+  }
+}

@@ -1,0 +1,378 @@
+/**
+ * Which children have the volumes of which services. A volume set has the volumes of one instance.
+ * It stays at its child when the instance ends, and the next instance of the service goes there.
+ * Writable host folders count as volumes (ADR 0056).
+ *
+ * Holds S6 (two instances never have the same data) and R9 (an instance goes to its data).
+ */
+
+import { assert, must } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { hostFoldersOf, writableFoldersOf } from '../../../core/model/spec/host-folders.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import {
+  hasState,
+  IMAGE_VOLUMES,
+  keepsImageVolumes,
+  possibleVolumesOf,
+  volumeNamesOf,
+  volumeOwner,
+} from '../../../core/model/spec/volume.ts';
+import type { RefusalView } from '../../../core/model/views/views.ts';
+import type {
+  InstanceRecord,
+  ServiceRecord,
+  VolumeSet,
+} from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { OWN_NODES } from '../../reconcile/core/places.ts';
+import { replacedInstances } from '../../rollouts/core/staging.ts';
+import { VolumeIdTable } from './volume-id-table.ts';
+
+const FOLDERS_MAX = limits.mounts * limits.variants;
+
+interface ReportedVolume extends Pick<VolumeSet, 'child' | 'owner'> {
+  readonly name: string;
+  readonly atMs: number;
+}
+
+export class VolumeTable {
+  /** By owner. The set that an instance has left last comes last. */
+  readonly #sets = new Map<string, readonly VolumeSet[]>();
+  #size = 0;
+  readonly ids = new VolumeIdTable();
+
+  get size(): number {
+    return this.#size;
+  }
+
+  all(): readonly VolumeSet[] {
+    return [...this.#sets.values()].flat();
+  }
+
+  of(owner: string): readonly VolumeSet[] {
+    return this.#sets.get(owner) ?? [];
+  }
+
+  /** The last of its sets at this child. */
+  findAt(owner: string, child: string): VolumeSet | undefined {
+    return this.of(owner).findLast((set) => set.child === child);
+  }
+
+  isDeleting(owner: string, name: string, child: string): boolean {
+    return this.of(owner).some((set) => set.child === child && set.deleting?.includes(name));
+  }
+
+  /** Adds the set, or makes it the last one. */
+  put(set: VolumeSet): void {
+    this.remove(set);
+    this.#sets.set(set.owner, [...this.of(set.owner), set]);
+    this.#size += 1;
+  }
+
+  /** Whether the child has a volume of any service, also of a deleted one. */
+  hasAnyAt(child: string): boolean {
+    return this.all().some((set) => set.child === child);
+  }
+
+  /** Adds a volume that a child has reported. Sets that instances have used take precedence. */
+  adopt({ atMs, child, name, owner }: ReportedVolume): void {
+    const sets = this.of(owner).filter((set) => set.child === child);
+    for (const set of sets) set.names = [...new Set([...set.names, name])];
+    if (sets.length > 0) return;
+    const set = { owner, child, names: [name], createdAtMs: atMs, isUsed: true, isUnknown: true };
+    this.#sets.set(owner, [set, ...this.of(owner)]);
+    this.#size += 1;
+  }
+
+  remove(set: VolumeSet): void {
+    const others = this.of(set.owner).filter((one) => one !== set);
+    this.#size -= this.of(set.owner).length - others.length;
+    if (others.length > 0) this.#sets.set(set.owner, others);
+    else this.#sets.delete(set.owner);
+  }
+
+  restore(stored: readonly VolumeSet[] = []): void {
+    this.#sets.clear();
+    this.#size = 0;
+    for (const set of stored) this.put(set);
+  }
+
+  toJSON(): readonly VolumeSet[] {
+    return this.all();
+  }
+}
+
+export function hasVolumes(state: OrchestratorState, instance: InstanceRecord): boolean {
+  return isStateful(state, instance.service, state.specOf(instance));
+}
+
+/**
+ * Whether instances of a service with this spec keep data on their node. Unlike `hasState`, this
+ * includes the `VOLUME`s of the image, which are known only after a node has reported them.
+ */
+export function isStateful(state: OrchestratorState, service: string, spec: ServiceSpec): boolean {
+  return hasState(spec) || hasImageVolumes(state, service, spec);
+}
+
+function hasImageVolumes(state: OrchestratorState, key: string, spec: ServiceSpec): boolean {
+  const service = state.volumes.size > 0 && keepsImageVolumes(spec) && state.services.get(key);
+  if (!service) return false;
+  return state.volumes.of(ownerOfService(service)).some((set) => set.names.includes(IMAGE_VOLUMES));
+}
+
+/** The names of the volumes that instances of a service with this spec use. */
+export function usedVolumesOf(
+  state: OrchestratorState,
+  service: string,
+  spec: ServiceSpec,
+): string[] {
+  const names = volumeNamesOf(spec);
+  return hasImageVolumes(state, service, spec) ? [...names, IMAGE_VOLUMES] : names;
+}
+
+function ownerOfService({ key, owner, service }: ServiceRecord): string {
+  return owner === 'user' ? service : volumeOwner(`${key.slice('parent:'.length)}.0`, service);
+}
+
+export function ownerOf(
+  state: OrchestratorState,
+  { id, service }: Pick<InstanceRecord, 'id' | 'service'>,
+): string {
+  return volumeOwner(id, must(state.services.get(service), `service ${service}`).service);
+}
+
+/**
+ * Whether a staging instance will get the volumes of its predecessor at `child`. It has no volumes
+ * of its own until the predecessor is gone.
+ */
+export function inheritsVolumes(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  child = instance.child,
+): boolean {
+  if (!instance.isStaging) return false;
+  return replacedInstances(state, instance).some(
+    (old) => old.child !== null && old.child === (child ?? old.child) && hasVolumes(state, old),
+  );
+}
+
+/** The instances with volumes of the same owner, also those that are stopping. */
+function instancesOfOwner(
+  state: OrchestratorState,
+  asked: Pick<InstanceRecord, 'id' | 'service'>,
+): readonly InstanceRecord[] {
+  const owner = ownerOf(state, asked);
+  return state
+    .instancesAlike(asked.service)
+    .filter((one) => hasVolumes(state, one) && ownerOf(state, one) === owner)
+    .filter((one) => !inheritsVolumes(state, one));
+}
+
+/** Notes that an instance was assigned to its child, which creates the volumes that are missing. */
+export function claimVolumes(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  atMs: number,
+): void {
+  const names = usedVolumesOf(state, instance.service, state.specOf(instance));
+  const { child } = instance;
+  if (names.length === 0 || child === null) return;
+  const owner = ownerOf(state, instance);
+  const sets = state.volumes.of(owner).filter((set) => set.child === child);
+  for (const set of sets) set.names = [...new Set([...set.names, ...names])];
+  for (const set of sets) set.isUnknown = undefined;
+  const present = instancesOfOwner(state, instance).filter((one) => one.child === child);
+  if (present.length > sets.length)
+    state.volumes.put({ owner, child, names, createdAtMs: atMs, isUsed: false });
+  addFolders(state, owner, child, writableFoldersOf(state.specOf(instance)));
+}
+
+/** Earlier folders stay in the set, because a rollback needs them. The oldest are dropped. */
+export function addFolders(
+  state: OrchestratorState,
+  owner: string,
+  child: string,
+  folders: readonly string[],
+): void {
+  if (folders.length === 0) return;
+  for (const set of state.volumes.of(owner))
+    if (set.child === child)
+      set.folders = [...new Set([...folders, ...(set.folders ?? [])])].slice(0, FOLDERS_MAX);
+}
+
+/** Notes that an instance leaves its volumes. `isRefused`: its child has refused it. */
+export function leaveVolumes(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  isRefused: boolean,
+): void {
+  if (instance.child === null || !hasVolumes(state, instance)) return;
+  if (inheritsVolumes(state, instance)) return;
+  const set = state.volumes.findAt(ownerOf(state, instance), instance.child);
+  if (!set) return;
+  if (isRefused && !set.isUsed) state.volumes.remove(set);
+  else state.volumes.put(set);
+}
+
+/** From now on, new instances go to these volumes (R9), also if their child refuses them. */
+export function keepVolumes(state: OrchestratorState, instance: InstanceRecord): void {
+  for (const set of unusedVolumes(state, instance)) set.isUsed = true;
+}
+
+/** The volume sets at its child that no instance has run with yet. */
+export function unusedVolumes(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+): readonly VolumeSet[] {
+  if (instance.child === null || !hasVolumes(state, instance)) return [];
+  const sets = state.volumes.of(ownerOf(state, instance));
+  return sets.filter(({ child, isUsed }) => child === instance.child && !isUsed);
+}
+
+/** A volume of `spec` whose deletion has begun at the child, as `db/data`. Null: there is none. */
+export function deletingVolume(
+  state: OrchestratorState,
+  owner: string,
+  spec: ServiceSpec,
+  child: string,
+): string | null {
+  const volume = [...volumeNamesOf(spec), ...possibleVolumesOf(spec)].find((name) =>
+    state.volumes.isDeleting(owner, name, child),
+  );
+  return volume ? `${owner}/${volume}` : null;
+}
+
+export interface VolumePlaces {
+  /** The children whose volumes wait for the instance. Empty: it gets new ones anywhere. */
+  readonly keepers: readonly string[];
+  /** An instance that is still at this child. Null: there is none, or the child has more sets. */
+  userAt(child: string, kind: 'node' | 'cluster', spec: ServiceSpec): string | null;
+}
+
+/** A placement in this round, which is not in the state yet. */
+export interface GivenPlace {
+  readonly service: string;
+  readonly spec: ServiceSpec;
+  readonly owner: string;
+  readonly child: string;
+}
+
+/** Where the instance may run (S6, R9). `place`: see places.ts. `given`: by instance. */
+export function volumePlaces(
+  state: OrchestratorState,
+  asked: Pick<InstanceRecord, 'id' | 'service' | 'place'>,
+  given: ReadonlyMap<string, GivenPlace> = new Map(),
+): VolumePlaces {
+  const sets = state.volumes.of(ownerOf(state, asked));
+  const others = otherUsers(state, asked, given);
+  const staying = others.filter(({ isLeaving }) => !isLeaving);
+  const waiting = waitingSets(sets, staying);
+  const { place } = asked;
+  const isNode = ({ child }: VolumeSet) => state.children.get(child)?.record.kind !== 'cluster';
+  const open = place === undefined ? waiting : place === OWN_NODES ? waiting.filter(isNode) : [];
+  // Each instance without a place can have any of the sets that all of them will get.
+  const withoutPlace = 1 + staying.filter(({ child }) => child === null).length;
+  return {
+    keepers: [...new Set(open.slice(0, withoutPlace).map(({ child }) => child))],
+    userAt(child, kind, spec) {
+      const present = others.filter((one) => one.child === child);
+      // A node keeps the `VOLUME`s of an image for each instance, so it can run several of those.
+      const isExclusive = kind === 'node' && hasState(spec);
+      const rival = isExclusive && present.find((one) => hasState(one.spec));
+      if (rival) return rival.id;
+      const isFull = present.length >= sets.filter((set) => set.child === child).length;
+      const isWaitedFor = waiting.some((set) => set.child === child);
+      return isFull && (isExclusive || isWaitedFor) ? (present[0]?.id ?? null) : null;
+    },
+  };
+}
+
+/** An instance that has volumes of the same owner, or will get them. */
+interface VolumeUser {
+  readonly id: string;
+  readonly child: string | null;
+  readonly spec: ServiceSpec;
+  readonly isLeaving: boolean;
+}
+
+/** Those besides the instance, also those that this round has placed. */
+function otherUsers(
+  state: OrchestratorState,
+  asked: Pick<InstanceRecord, 'id' | 'service'>,
+  given: ReadonlyMap<string, GivenPlace>,
+): readonly VolumeUser[] {
+  const owner = ownerOf(state, asked);
+  const known = instancesOfOwner(state, asked).map((one) => ({
+    id: one.id,
+    child: given.get(one.id)?.child ?? one.child,
+    spec: state.specOf(one),
+    isLeaving: one.leaving !== null,
+  }));
+  const planned = [...given].flatMap(([id, one]) =>
+    one.owner === owner && !state.instances.has(id)
+      ? { id, child: one.child, spec: one.spec, isLeaving: false }
+      : [],
+  );
+  return [...known, ...planned].filter(({ id }) => id !== asked.id);
+}
+
+/** The sets that none of these instances has, the last used one first. */
+function waitingSets(
+  sets: readonly VolumeSet[],
+  staying: readonly VolumeUser[],
+): readonly VolumeSet[] {
+  /** By child: its instances that have no set yet. */
+  const users = new Map<string | null, number>();
+  for (const { child } of staying) users.set(child, (users.get(child) ?? 0) + 1);
+  return sets.toReversed().filter(({ child }) => {
+    const lacking = users.get(child) ?? 0;
+    if (lacking > 0) users.set(child, lacking - 1);
+    return lacking === 0;
+  });
+}
+
+/** Such as `volume data` or `folder /srv/shop`, for a person to read. */
+export function describeVolumes(spec: ServiceSpec): string {
+  const list = (noun: string, names: readonly string[]) =>
+    `${noun}${names.length === 1 ? '' : 's'} ${names.join(' and ')}`;
+  const names = spec.volumes.map(({ name }) => name);
+  if (names.length > 0) return list('volume', names);
+  const [folder] = hostFoldersOf(spec).toSorted((a, b) => +b.isWritable - +a.isWritable);
+  return folder ? `folder ${folder.path}` : `volume ${IMAGE_VOLUMES}`;
+}
+
+/** The kind of a refusal by a child that an instance has to wait for (R9). */
+export const WAITS_FOR_VOLUMES = 'volumes';
+
+/** Why the children with the data refuse an instance. `what`: such as `its volume data`. */
+export function refusalsOfKeepers(
+  keepers: readonly string[],
+  refusals: readonly RefusalView[],
+  what: string,
+): readonly RefusalView[] {
+  return keepers.map((child) => {
+    const reason = refusals.find((one) => one.child === child)?.detail ?? 'is not connected';
+    const detail = `has ${what}, but ${reason}`;
+    return { child, kind: WAITS_FOR_VOLUMES, detail };
+  });
+}
+
+/** S6, for simulation and tests. */
+export function assertVolumes(state: OrchestratorState): void {
+  const users = new Map<string, string>();
+  for (const instance of state.instances.values()) {
+    const { child, id } = instance;
+    if (
+      state.children.get(child ?? '')?.record.kind !== 'node' ||
+      !hasState(state.specOf(instance))
+    )
+      continue;
+    if (inheritsVolumes(state, instance)) continue;
+    const owner = ownerOf(state, instance);
+    const key = `${owner} ${child}`;
+    assert(!users.has(key), `S6: ${users.get(key)} and ${id} have the same volumes on ${child}`);
+    users.set(key, id);
+    assert(state.volumes.findAt(owner, child ?? ''), `S6: volumes of ${id} on ${child}`);
+  }
+}

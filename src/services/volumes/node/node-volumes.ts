@@ -1,0 +1,65 @@
+/** The volumes of a node. Tells the agent when one appears, disappears or returns. */
+import { isEqual } from '../../../core/base/equal.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { Assignment } from '../../../core/model/messages/messages.ts';
+import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
+import { possibleVolumesOf, volumeOwner } from '../../../core/model/spec/volume.ts';
+import type { PlacedVolume, VolumeFolders } from '../../../ports/volume-folders.ts';
+
+export interface NodeVolumesComponents {
+  readonly folders: VolumeFolders;
+  readonly assignments: () => readonly Assignment[];
+  readonly changed: (reports: readonly VolumeReport[]) => void;
+}
+
+export class NodeVolumes {
+  readonly #components: NodeVolumesComponents;
+  #reports: readonly VolumeReport[] = [];
+  #isListing = false;
+  #isListDue = false;
+
+  constructor(components: NodeVolumesComponents) {
+    this.#components = components;
+  }
+
+  /** Lists the volumes again. Only one listing runs at a time, because a disk may hang. */
+  async refresh(): Promise<void> {
+    this.#isListDue = true;
+    if (this.#isListing) return;
+    this.#isListing = true;
+    while (this.#isListDue) {
+      this.#isListDue = false;
+      const reports = await this.#components.folders.list();
+      if (isEqual(reports, this.#reports)) continue;
+      this.#reports = reports;
+      this.#components.changed(reports);
+    }
+    this.#isListing = false;
+  }
+
+  check(assignment: Assignment): Promise<void> {
+    return this.#components.folders.check(assignment);
+  }
+
+  place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
+    return this.#components.folders.place(assignment);
+  }
+
+  async markUsed(assignment: Assignment): Promise<void> {
+    await this.#components.folders.markUsed(assignment);
+    void this.refresh();
+  }
+
+  /** Rejects with `conflict` while an instance has the volume. `owner`: see `volumeOwner`. */
+  async remove(owner: string, name: string): Promise<void> {
+    const user = this.#components
+      .assignments()
+      .find(
+        ({ id, service, spec }) =>
+          volumeOwner(id, service) === owner && possibleVolumesOf(spec).includes(name),
+      );
+    if (user) throw new CodedError('conflict', `volume ${owner}/${name} is used by ${user.id}`);
+    await this.#components.folders.remove(owner, name);
+    void this.refresh();
+  }
+}

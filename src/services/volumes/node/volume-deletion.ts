@@ -1,0 +1,56 @@
+/**
+ * Deletes a volume in three steps: marks its record, deletes the data at the child, and deletes the
+ * record. After a failure the mark stays, so no instance starts with a part of the data, and the
+ * same request finishes the deletion.
+ */
+
+import { CodedError } from '../../../core/model/errors.ts';
+import type { ClientRequest, RequestOutcome } from '../../../core/model/requests.ts';
+import { ownerInCluster } from '../../../core/model/spec/volume.ts';
+import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import type { Sender } from '../../../features/audit/core/schema.ts';
+import { whyKept } from '../core/volume-requests.ts';
+
+export interface VolumeDeletionComponents {
+  readonly driver: OrchestratorDriver;
+  /** Deletes the data at a child. Rejects if an instance uses it, or the child does not answer. */
+  readonly deleteVolumeAt: (child: string, owner: string, name: string) => Promise<void>;
+}
+
+/**
+ * On all children where no instance needs the volume. Rejects with a CodedError if there is none,
+ * or if one of them does not answer. `owner`: see `volumeOwner`.
+ */
+export async function deleteVolume(
+  { deleteVolumeAt, driver }: VolumeDeletionComponents,
+  { name, owner, sender }: { owner: string; name: string; sender: Sender | undefined },
+  isReachable: (child: string) => boolean,
+): Promise<RequestOutcome> {
+  const { state } = driver.core;
+  const sets = state.volumes.of(owner).filter(({ names }) => names.includes(name));
+  const children = [...new Set(sets.map(({ child }) => child))];
+  const reasons = children.flatMap((child) => whyKept(state, owner, name, child) ?? []);
+  if (reasons.length === children.length)
+    throw reasons[0] === undefined
+      ? new CodedError('not_found', `volume ${owner}/${name}`)
+      : new CodedError('conflict', reasons[0]);
+  for (const child of children) {
+    if (whyKept(state, owner, name, child) !== null) continue;
+    const isCluster = state.children.get(child)?.record.kind === 'cluster';
+    // A mark cannot be taken back, so none is set if the next step has to fail.
+    if (!isReachable(child)) throw new CodedError('unavailable', `${child} is not connected`);
+    await submit(driver, { type: 'beginVolumeDeletion', owner, name, child }, sender);
+    await deleteVolumeAt(child, isCluster ? ownerInCluster(owner) : owner, name);
+    await submit(driver, { type: 'deleteVolume', owner, name, child });
+  }
+  return { effect: 'deleted', name: `${owner}/${name}` };
+}
+
+async function submit(
+  driver: OrchestratorDriver,
+  request: ClientRequest,
+  sender?: Sender,
+): Promise<void> {
+  const answer = await driver.submit(request, undefined, sender);
+  if (!answer.ok) throw new CodedError(answer.error.code, answer.error.what);
+}
