@@ -1,4 +1,4 @@
-/** Draws a protocol of src/core/protocol/ as a sequence diagram for Mermaid. */
+/** Draws a protocol between processes as a sequence diagram for Mermaid. */
 import {
   type Block,
   type Protocol,

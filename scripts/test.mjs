@@ -2,7 +2,7 @@
  * Checks the repository, fastest step first. Without arguments, this is `npm test`.
  *
  *  - --fast, --faults, --long: the other tiers (ADR 0060).
- *  - --core: the types and tests of `src/core`, and the tests of the code's style.
+ *  - --core: the types and tests of each `core` folder, and the tests of the code's style.
  *  - --only STEP: one step, which is types, lint, unused, build, tests, or format. Format corrects
  *    what lint finds.
  *  - FILTER ...: only the test files whose path contains a filter, from any tier.
@@ -39,7 +39,7 @@ const words = process.argv.slice(2);
 const flag = Object.hasOwn(MODES, words[0]) ? words.shift() : '--main';
 const mode = MODES[flag];
 const only = words[0] === '--only' ? words.splice(0, 2)[1] : null;
-const filters = flag === '--core' ? ['src/core/', 'test/tidy/'] : words;
+const filters = flag === '--core' ? ['/core/', 'test/tidy/'] : words;
 
 /** The core is checked again without the types of Node. The dashboard has those of a browser. */
 const typeProjects = flag === '--core' ? ['src/core'] : ['.', 'src/core', 'web'];

@@ -7,10 +7,10 @@ import { limits } from '../src/core/base/limits/limits.ts';
 import { ERRORS } from '../src/core/model/errors.ts';
 import { attempt } from '../src/features/micro-clouds/core/protocol/protocol.ts';
 
-const BASE = new URL('../src/core/base/', import.meta.url);
-const limitsSource = readdirSync(BASE)
-  .filter((name) => name.endsWith('limits.ts'))
-  .map((name) => readFileSync(new URL(name, BASE), 'utf8'))
+const SRC = new URL('../src/', import.meta.url);
+const limitsSource = readdirSync(SRC, { encoding: 'utf8', recursive: true })
+  .filter((path) => /core\/(base\/limits\/.*)?limits\.ts$/.test(path))
+  .map((path) => readFileSync(new URL(path, SRC), 'utf8'))
   .join('');
 
 test('docs/reference/cli.md has every command, each with an example', async () => {

@@ -2,9 +2,7 @@
 import { expect, test } from 'vitest';
 import { isForTests, sourceFiles } from './source-files.ts';
 
-const files = sourceFiles().filter(
-  (file) => file.path.startsWith('src/core/') && !isForTests(file),
-);
+const files = sourceFiles().filter((file) => file.path.includes('/core/') && !isForTests(file));
 
 test.each([
   ['the clock', /\bDate\.now\b|\bnew Date\(\)|\bperformance\b/],

@@ -1,9 +1,11 @@
-/** Dependencies point one way: ARCHITECTURE.md, "Who may import whom". */
+/** Dependencies point one way: ARCHITECTURE.md, "Import rules". */
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { isForTests, type SourceFile, sourceFiles } from './source-files.ts';
+import { isForTests, root, type SourceFile, sourceFiles } from './source-files.ts';
 
 interface Rule {
-  /** Modules whose files it may import; its own always. */
+  /** Modules that may be imported, in addition to the module's own files. */
   readonly modules: readonly string[];
   /** Packages from the registry. */
   readonly packages: readonly string[];
@@ -16,63 +18,38 @@ const core = (...modules: readonly string[]): Rule => ({
   node: false,
 });
 
-/**
- * An adapter speaks to the core's types and its ports, and to the world through the packages of its
- * one technology.
- */
+/** An adapter implements ports with the packages of one technology. */
 const adapter = (...packages: readonly string[]): Rule => ({
-  modules: ['core', 'ports', 'async', 'formats'],
+  modules: ['core', 'ports', 'async', 'formats', 'io'],
   packages: ['zod/mini', ...packages],
   node: true,
 });
+
+/** The parts of the core that clients and the API may use: everything except the state machines. */
+const MODEL = ['core/access', 'core/base', 'core/kinds', 'core/model', 'core/feature'];
 
 const rules: Readonly<Record<string, Rule>> = {
   'core/base': core(),
   'core/model': core('base'),
   'core/log': core('base'),
-  'core/protocol': core('base'),
   'core/raft': core('base', 'model', 'log'),
   'core/swim': core('base'),
   'core/uplink': core('base', 'model'),
   'core/capacity': core('base', 'model'),
   'core/placement': core('base', 'model', 'capacity'),
-  'core/users': core('base', 'model', 'capacity'),
-  'core/formation': core('base', 'model', 'capacity'),
-  'core/tasks': core('access', 'artifacts', 'base', 'model', 'capacity', 'formation'),
-  'core/artifacts': core('base', 'model'),
-  'core/upgrade': core('base', 'model'),
   'core/access': core('base', 'model'),
-  'core/audit': core('access', 'base', 'kinds', 'model', 'orchestrator'),
-  'core/quotas': core('base', 'capacity', 'kinds', 'model', 'orchestrator', 'tasks'),
-  'core/migration': core('base', 'model'),
-  'core/connections': core('base', 'model'),
-  'core/kinds': core('access', 'base', 'formation', 'model', 'orchestrator', 'quotas', 'tasks'),
-  'core/orchestrator': core(
-    'access',
-    'artifacts',
-    'audit',
-    'base',
-    'model',
-    'capacity',
-    'formation',
-    'kinds',
-    'placement',
-    'quotas',
-    'swim',
-    'tasks',
-    'uplink',
-    'users',
-  ),
-  'core/agent': core('access', 'base', 'model', 'capacity', 'uplink'),
+  'core/agent': core('access', 'base', 'model', 'capacity', 'uplink', 'feature'),
+  'core/quotas': core('base', 'capacity', 'kinds', 'model', 'orchestrator', 'feature'),
+  'core/kinds': core('access', 'base', 'model', 'orchestrator', 'quotas', 'feature'),
+  'core/orchestrator': { ...core(), modules: ['core'] },
+  'core/feature': { ...core(), modules: ['core'] },
   ports: {
-    modules: ['core/artifacts', 'core/base', 'core/model', 'core/raft', 'core/swim'],
+    modules: ['core/base', 'core/model', 'core/raft', 'core/swim'],
     packages: [],
     node: false,
   },
   async: { modules: ['core/base', 'ports'], packages: [], node: false },
   formats: { modules: ['core/base', 'core/model'], packages: ['zod/mini', 'ws'], node: true },
-  'adapters/blob-store': adapter(),
-  'adapters/cron': adapter('croner'),
   'adapters/dns': adapter('dns-packet'),
   'adapters/docker': adapter(),
   'adapters/ebpf': adapter('koffi'),
@@ -95,66 +72,80 @@ const rules: Readonly<Record<string, Rule>> = {
   'adapters/udp': adapter(),
   'adapters/user-positions': adapter('mmdb-lib'),
   'adapters/versions': adapter('koffi'),
-  'adapters/webhook': adapter(),
-  drivers: { modules: ['core', 'ports', 'async'], packages: ['zod/mini'], node: true },
+  drivers: {
+    modules: ['core', 'ports', 'async', 'node'],
+    packages: ['zod/mini'],
+    node: true,
+  },
   sim: {
-    modules: ['core', 'ports', 'async', 'drivers', 'adapters/memory'],
+    modules: ['core', 'ports', 'async', 'drivers', 'node', 'adapters/memory'],
     packages: ['zod/mini'],
     node: true,
   },
   api: {
-    modules: [
-      'core/access',
-      'core/base',
-      'core/formation',
-      'core/kinds',
-      'core/model',
-      'ports',
-      'formats',
-    ],
+    modules: [...MODEL, 'ports', 'formats', 'io'],
     packages: ['zod/mini', 'fastify', '@fastify/swagger', 'fastify-type-provider-zod'],
     node: true,
   },
   cli: {
-    modules: [
-      'core/access',
-      'core/base',
-      'core/formation',
-      'core/kinds',
-      'core/model',
-      'core/upgrade',
-      'api',
-      'formats',
-    ],
+    modules: [...MODEL, 'api', 'formats', 'io'],
     packages: ['zod/mini', 'cli-table3', 'commander', 'diff', 'picocolors', 'ws', 'yaml'],
     node: true,
   },
+  node: {
+    modules: [
+      'core',
+      'ports',
+      'async',
+      'formats',
+      'io',
+      'adapters',
+      'drivers',
+      'api',
+      'cli',
+      'server',
+    ],
+    packages: ['zod/mini', 'commander', 'croner', 'ws'],
+    node: true,
+  },
   server: {
-    modules: ['core', 'ports', 'async', 'formats', 'adapters', 'drivers', 'api', 'cli'],
+    modules: [
+      'core',
+      'ports',
+      'async',
+      'formats',
+      'io',
+      'adapters',
+      'drivers',
+      'api',
+      'cli',
+      'node',
+    ],
     packages: ['zod/mini', 'commander', 'prom-client', 'ws'],
     node: true,
   },
   // The demo is a user of the program: it starts it, and calls it as the command line does.
   demo: {
-    modules: [
-      'core/base',
-      'core/kinds',
-      'core/model',
-      'api',
-      'cli',
-      'adapters/native',
-      'adapters/docker',
-    ],
+    modules: [...MODEL, 'api', 'cli', 'io', 'adapters/native', 'adapters/docker'],
     packages: ['zod/mini'],
     node: true,
   },
   'launcher.ts': {
-    modules: ['core/base', 'adapters/file-store', 'adapters/versions'],
+    modules: ['core/base', 'io', 'adapters/file-store', 'adapters/versions'],
     packages: [],
     node: true,
   },
-  'main.ts': { modules: ['adapters', 'cli', 'server'], packages: [], node: false },
+  'main.ts': { modules: ['adapters', 'cli', 'server', 'node'], packages: [], node: false },
 };
+
+/** The other features that a feature builds on. */
+const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
+  debug: ['artifacts'],
+  tasks: ['artifacts'],
+  upgrades: ['artifacts'],
+};
+
+const FOLDER_FILES_MAX = 32;
 
 const shipped = sourceFiles().filter((file) => file.path.startsWith('src/') && !isForTests(file));
 
@@ -169,19 +160,47 @@ test.each(Object.entries(rules))('%s imports only what it may', (module, rule) =
   expect(files.flatMap((file) => forbiddenImports(file, module, rule))).toEqual([]);
 });
 
-test('only main.ts imports the server', () => {
-  const importers = shipped.filter(
-    ({ path, imports }) => !path.startsWith('src/server/') && imports.some(isInServer),
-  );
-  expect(importers.map(({ path }) => path)).toEqual(['src/main.ts']);
+test('only the feature lists import features, apart from the known exceptions', () => {
+  const found = shipped
+    .filter(({ path }) => !/^src\/(sim\/|demo\/|features\/[^/]+$)/.test(path))
+    .flatMap(({ imports, path }) => {
+      const own = featureOf(path) ?? '';
+      const allowed = [own, ...(FEATURE_DEPENDENCIES[own] ?? [])];
+      return imports
+        .flatMap(({ target }) => featureOf(target) ?? [])
+        .filter((feature) => !allowed.includes(feature))
+        .map((feature) => `${feature} ${path}`);
+    });
+  const known = readFileSync(join(root, 'test/tidy/feature-imports.txt'), 'utf8')
+    .split('\n')
+    .filter((line) => line !== '' && !line.startsWith('#'));
+  expect([...new Set(found)].sort()).toEqual(known.sort());
+});
+
+test('the simulation reaches no real adapter, even indirectly', () => {
+  const byPath = new Map(shipped.map((file) => [file.path, file]));
+  const reached = new Set(shipped.filter(({ path }) => path.startsWith('src/sim/')));
+  for (const { imports } of reached)
+    for (const { isLoaded, target } of imports) {
+      const file = byPath.get(target);
+      if (file && isLoaded) reached.add(file);
+    }
+  const real = /^src\/(io|adapters(?!\/memory))\//;
+  expect([...reached].map(({ path }) => path).filter((path) => real.test(path))).toEqual([]);
+});
+
+test('no folder has more source files than a reader can take in', () => {
+  const counts = new Map<string, number>();
+  for (const { path } of shipped) counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1);
+  expect([...counts].filter(([, count]) => count > FOLDER_FILES_MAX)).toEqual([]);
 });
 
 test('the command line takes only schemas and types of the API', () => {
-  const files = shipped.filter(({ path }) => path.startsWith('src/cli/'));
+  const files = shipped.filter(({ path }) => moduleOf(path) === 'cli');
   const taken = files
     .flatMap(({ imports }) => imports.map(({ target }) => target))
-    .filter((target) => target.startsWith('src/api/'));
-  expect([...new Set(taken)]).toEqual(['src/api/schemas.ts']);
+    .filter((target) => target.startsWith('src/') && moduleOf(target) === 'api');
+  expect(taken.filter((target) => !target.endsWith('/schemas.ts'))).toEqual([]);
 });
 
 test('zod is used in its small form everywhere', () => {
@@ -200,6 +219,8 @@ function forbiddenImports(
     .filter(({ ours, target }) => {
       if (!ours) return target.startsWith('node:') ? !rule.node : !rule.packages.includes(target);
       const imported = moduleOf(target);
+      // The test of feature imports names each exception, so the pure ones need no rule here.
+      if (imported === 'core/feature' && featureOf(target) !== undefined) return false;
       return (
         imported !== module &&
         !rule.modules.some((allowed) => imported === allowed || imported.startsWith(`${allowed}/`))
@@ -208,12 +229,18 @@ function forbiddenImports(
     .map(({ target }) => `${path} imports ${target}`);
 }
 
-function isInServer({ target }: { readonly target: string }): boolean {
-  return target.startsWith('src/server/');
+function featureOf(path: string): string | undefined {
+  return /^src\/features\/([^/]+)\//.exec(path)?.[1];
 }
 
-/** `src/core/model/token.ts` is in the module `core/model`, `src/api/errors.ts` in `api`. */
+/**
+ * `src/core/model/token.ts` is in the module `core/model`, and `src/api/errors.ts` in `api`. Files
+ * of features and services follow the rule of their layer: `core/feature`, `node`, `api` or `cli`.
+ */
 function moduleOf(path: string): string {
-  const [, first = '', second = ''] = path.split('/');
-  return first === 'core' || first === 'adapters' ? `${first}/${second}` : first;
+  const [, first = '', second = '', third] = path.split('/');
+  if (first === 'core' || first === 'adapters') return `${first}/${second}`;
+  if (first !== 'features' && first !== 'services') return first;
+  const layer = third ?? second;
+  return layer === 'core' ? 'core/feature' : layer;
 }

@@ -20,6 +20,10 @@ export interface Import {
   /** A path from the root for our own files, else the name as it is written. */
   readonly target: string;
   readonly ours: boolean;
+  /** False for `import type` and `export type`, which the compiler erases. */
+  readonly isLoaded: boolean;
+  /** True for `import()`, which loads the file on first use. */
+  readonly isLazy: boolean;
 }
 
 export function ourFiles(): readonly string[] {
@@ -67,13 +71,16 @@ function walk(directory: string): readonly string[] {
   });
 }
 
+const IMPORT =
+  /\b(?:import|export)( type\b)?[\w\s{},*$]*?\bfrom '([^'\n]+)'|\bimport(\()?\s*'([^'\n]+)'/g;
+
 function importsOf(path: string, text: string): readonly Import[] {
-  return [...text.matchAll(/(?:\bfrom|\bimport|\bimport\()\s*'([^'\n]+)'/g)].map(
-    ([, name = '']) => {
-      const ours = name.startsWith('.');
-      return { ours, target: ours ? join(dirname(path), name) : name };
-    },
-  );
+  return [...text.matchAll(IMPORT)].map(([, type, from, call, direct = '']) => {
+    const name = from ?? direct;
+    const ours = name.startsWith('.');
+    const target = ours ? join(dirname(path), name) : name;
+    return { ours, target, isLoaded: type === undefined, isLazy: call !== undefined };
+  });
 }
 
 const WORDS =
