@@ -11,7 +11,6 @@ import { limits } from '../src/core/base/limits/limits.ts';
 import { Prng } from '../src/core/base/prng.ts';
 import { textHash } from '../src/core/base/text-hash.ts';
 import { summaryOfNode } from '../src/core/capacity/summaries.ts';
-import { withFeatures } from '../src/core/model/features.ts';
 import type { DesiredMessage, Hello, Report } from '../src/core/model/messages/messages.ts';
 import type { Summary } from '../src/core/model/messages/summary.ts';
 import type { ClientRequest } from '../src/core/model/requests.ts';
@@ -85,7 +84,7 @@ export function helloOf(name: string): Hello {
     protocol: 1,
     session: name,
     kind: 'node',
-    software: withFeatures('bench'),
+    software: 'bench',
     epoch: 'e1',
     version: 0,
     summary: summaryOfSimulatedNode(name, 0),

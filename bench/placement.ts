@@ -123,6 +123,7 @@ function createChildren(count: number): Candidate[] {
       kind: 'node',
       connected: true,
       cordoned: false,
+      protocol: 1,
       instancesOfService: 0,
       summary: summaryOfNode({
         name: `n${index}`,

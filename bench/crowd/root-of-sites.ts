@@ -7,7 +7,6 @@ import { must } from '../../src/core/base/assert.ts';
 import { Prng } from '../../src/core/base/prng.ts';
 import { gridOf } from '../../src/core/capacity/grid.ts';
 import { mergeSummaries, summaryOfNode } from '../../src/core/capacity/summaries.ts';
-import { withFeatures } from '../../src/core/model/features.ts';
 import { ALONE } from '../../src/core/model/messages/leadership.ts';
 import {
   type DownMessage,
@@ -102,7 +101,7 @@ export class RootOfSites {
         }),
       ),
     );
-    const software = withFeatures('bench');
+    const software = 'bench';
     const about = { kind: 'cluster', software, epoch: '', version: 0, summary } as const;
     this.#send(name, { type: 'hello', protocol: 1, session, ...about, instances: [] });
   }

@@ -148,8 +148,6 @@ export interface Backend {
   /** Null: the request hands out or takes away no right that the principal lacks. */
   refuseEscalation(principal: Principal, request: ClientRequest): RequestRefusal | null;
   rateLimitOf(namespace: string): RateLimit | undefined;
-  /** Whether this cluster can check a forwarded user. */
-  knowsUsers(child: string): boolean;
   /** Prometheus text format. */
   metrics(withServices: boolean): Promise<string>;
 }

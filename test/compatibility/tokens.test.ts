@@ -1,17 +1,17 @@
-/** The tokens of the previous release after an upgrade. */
+/** Tokens after an upgrade. */
 import { expect, test } from 'vitest';
 import { startDeployment } from '../rig/deployment.ts';
-import { previousProgram } from '../rig/previous-release.ts';
-import { PROGRAM } from '../rig/tendril-process.ts';
+import { useNextRelease } from '../rig/next-release.ts';
 import { asHolderOf } from '../rig/token-holder.ts';
 
+const next = useNextRelease();
+
 test('admin and viewer tokens keep their rights', async () => {
-  const previous = await previousProgram();
-  const deployment = await startDeployment({ program: () => previous });
+  const deployment = await startDeployment({});
   try {
     const viewer = asHolderOf(deployment, 'root', await deployment.token('root', 'viewer'));
     await deployment.root.stop();
-    deployment.root.program = PROGRAM;
+    deployment.root.program = next.program;
     await deployment.root.start();
 
     await deployment.api('root').createToken({ role: 'voter' });

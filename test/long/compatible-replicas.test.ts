@@ -7,13 +7,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { type Group, startGroup } from '../rig/group.ts';
-import { previousProgram } from '../rig/previous-release.ts';
+import { useNextRelease } from '../rig/next-release.ts';
 import { PROGRAM } from '../rig/tendril-process.ts';
 
-let previous: string;
-beforeAll(async () => {
-  previous = await previousProgram();
-});
+const next = useNextRelease();
 
 /**
  * Changes a large service, which has no instances, until the root writes a snapshot. Resolves with
@@ -37,12 +34,12 @@ async function writeSnapshot(site: Deployment): Promise<number> {
 }
 
 test('each release reads the snapshots of the other', async () => {
-  const site = await startDeployment({ nodes: 1, program: () => previous });
+  const site = await startDeployment({ nodes: 1 });
   try {
     await site.apply('root', 'lasting', { disconnect: { lostAfter: '1h' } });
     const [instance] = await site.running('root', 'lasting', 1);
     const processes = site.instanceProcesses();
-    for (const program of [PROGRAM, previous]) {
+    for (const program of [next.program, PROGRAM]) {
       const generation = await writeSnapshot(site);
       await site.root.stop();
       site.root.program = program;
@@ -60,7 +57,7 @@ test('each release reads the snapshots of the other', async () => {
 describe('three replicas and two workers', () => {
   let group: Group;
   beforeAll(async () => {
-    group = await startGroup({ voters: 3, nodes: 2, program: () => previous });
+    group = await startGroup({ voters: 3, nodes: 2 });
     const replicas = 5;
     await group.site.apply('root', 'lasting', {
       replicas,
@@ -84,7 +81,7 @@ describe('three replicas and two workers', () => {
       for (const name of order) {
         const node = site.node(name);
         await node.stop();
-        node.program = change === 'upgrade' ? PROGRAM : previous;
+        node.program = change === 'upgrade' ? next.program : PROGRAM;
         await node.start();
         await group.settled();
         await writers.progress(`after the ${change} of ${name}`);

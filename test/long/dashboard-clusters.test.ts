@@ -1,20 +1,21 @@
-/** The dashboard with a cluster of the previous release, and with hostile answers. */
+/** The dashboard with a cluster of the next release, and with hostile answers. */
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { goTo, showView, TestBrowser } from '../rig/browser.ts';
 import { confirmAction, openDialog, rowsWith } from '../rig/browser-actions.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
-import { previousProgram } from '../rig/previous-release.ts';
+import { useNextRelease } from '../rig/next-release.ts';
+
+const next = useNextRelease();
 
 let site: Deployment;
 let browser: TestBrowser;
 
 beforeAll(async () => {
-  const program = await previousProgram();
   [site, browser] = await Promise.all([
     startDeployment({
-      clusters: { old: 1 },
-      program: (name) => (name === 'root' ? undefined : program),
+      clusters: { newer: 1 },
+      program: (name) => (name === 'root' ? undefined : next.program),
     }),
     TestBrowser.start(),
   ]);
@@ -41,44 +42,23 @@ function refusal(status: number, code: string, message: string) {
   return { status, json: { error: { code, message, hint: '', details: [] } } };
 }
 
-test('each view opens in a cluster of the previous release', async () => {
+test('each view opens in a cluster of the next release', async () => {
   const page = await openPage();
   const lists = ['', 'nodes', 'services', 'instances', 'events', 'tasks', 'decisions'];
-  const pages = ['nodes/old-1', 'services/parent:web-1', 'instances/web-1.1', 'decisions/1'];
+  const pages = ['nodes/newer-1', 'services/parent:web-1', 'instances/web-1.1', 'decisions/1'];
   for (const view of [...lists, ...pages, 'micro-clouds']) {
-    await showView(page, `#/@old/${view}`);
+    await showView(page, `#/@newer/${view}`);
     expect.soft(await page.locator('h1').textContent(), view).not.toMatch(/Not found|has failed/);
   }
-  await goTo(page, '#/@old/instances');
+  await goTo(page, '#/@newer/instances');
   await rowsWith(page, 'instances', 'web-1.1').getByText('running').waitFor();
 }, 120_000);
-
-test('a cluster that refuses the query for the newest runs has a list of runs', async () => {
-  const page = await openPage();
-  const items = [1, 2].map((number) => ({
-    ...{ id: `job-${number}`, name: 'job', state: 'QUEUED', parts: [] },
-    ...{ createdAtMs: number, endedAtMs: null },
-  }));
-  await page.route(/\/api\/runs\?/, (route) =>
-    route.fulfill(
-      /newest|task/.test(route.request().url())
-        ? refusal(400, 'invalid_request', 'unknown field')
-        : { json: { items } },
-    ),
-  );
-  await goTo(page, '#/@old/tasks');
-  await rowsWith(page, 'runs', 'job-1').waitFor();
-  expect(await rowsWith(page, 'runs').getByRole('link').allTextContents()).toEqual([
-    'job-2',
-    'job-1',
-  ]);
-});
 
 test('neither a cluster nor a link signs the user out, or hides the button for it', async () => {
   const page = await openPage();
   await page.route(/\/api\//, (route) => route.fulfill(refusal(401, 'unauthenticated', 'Run me')));
   await showView(page, '#code=x');
-  await goTo(page, '#/@old');
+  await goTo(page, '#/@newer');
   await page.getByText('Run me').waitFor();
   expect(await page.getByRole('button', { name: 'Sign out' }).count()).toBe(1);
 });
@@ -86,21 +66,21 @@ test('neither a cluster nor a link signs the user out, or hides the button for i
 test('the name of a node leads no request out of its cluster', async () => {
   const page = await openPage();
   const name = '../../../../../tokens';
-  const view = { ...(await site.api('old').child('node', 'old-1')), name };
+  const view = { ...(await site.api('newer').child('node', 'newer-1')), name };
   await report(page, [{ kind: 'child', name, view }]);
   const sent = page.waitForRequest(/tokens/);
-  await goTo(page, `#/@old/nodes/${encodeURIComponent(name)}`);
-  expect((await sent).url()).toContain('/v1/clusters/old/api/readings/nodes/');
+  await goTo(page, `#/@newer/nodes/${encodeURIComponent(name)}`);
+  expect((await sent).url()).toContain('/v1/clusters/newer/api/readings/nodes/');
 });
 
 test('a view that fails at a malformed answer says so, and the others work', async () => {
   const page = await openPage();
   await page.evaluate("addEventListener('error', (event) => event.preventDefault())");
   await page.route(/\/api\/decisions/, (route) => route.fulfill({ json: { items: [null] } }));
-  await goTo(page, '#/@old/decisions');
+  await goTo(page, '#/@newer/decisions');
   await page.getByRole('heading', { name: 'This view has failed' }).waitFor();
-  await goTo(page, '#/@old/nodes');
-  await rowsWith(page, 'nodes', 'old-1').waitFor();
+  await goTo(page, '#/@newer/nodes');
+  await rowsWith(page, 'nodes', 'newer-1').waitFor();
 });
 
 test('only a virtual machine has the option to migrate live', async () => {
@@ -116,11 +96,11 @@ test('only a virtual machine has the option to migrate live', async () => {
     { kind: 'instance', name: 'web-1', view: instance },
   ]);
   await page.route(/\/migrate$/, (route) => route.fulfill({ json: {} }));
-  await goTo(page, '#/@old/instances/web-1');
+  await goTo(page, '#/@newer/instances/web-1');
   await page.getByText(migration.problem).waitFor();
   const dialog = await openDialog(page, 'Migrate');
   await dialog.getByLabel('Live').check();
   const sent = page.waitForRequest(/\/migrate$/);
-  expect(await confirmAction(dialog)).toBe('tendril --cluster old migrate web-1 --live');
+  expect(await confirmAction(dialog)).toBe('tendril --cluster newer migrate web-1 --live');
   expect((await sent).postDataJSON()).toEqual({ live: true });
 });

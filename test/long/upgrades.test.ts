@@ -14,8 +14,10 @@ import { download } from '../../src/adapters/tls/download.ts';
 import { UpgradeClient } from '../../src/features/upgrades/cli/upgrade-client.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { Group, startGroup } from '../rig/group.ts';
+import { NEXT_VERSION, useNextRelease } from '../rig/next-release.ts';
 import { buildPackage, changePackage, type PackageChanges } from '../rig/packages.ts';
-import { previousProgram } from '../rig/previous-release.ts';
+
+const next = useNextRelease();
 
 const run = promisify(execFile);
 const LONG_MS = 900_000;
@@ -27,7 +29,7 @@ let good: string;
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'tendril-packages-'));
   tarball = await buildPackage('npm', folder);
-  good = await changePackage(tarball, { version: '9.0.0' });
+  good = await changePackage(tarball, { version: NEXT_VERSION, dist: next.dist });
 });
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
@@ -274,13 +276,9 @@ test('on demand, a voter connects other voters with its children, but no learner
 });
 
 test(
-  'free nodes and formed clusters are upgraded, and an earlier release is named',
+  'free nodes and formed clusters are upgraded',
   async () => {
-    const old = await previousProgram();
-    const site = await startDeployment({
-      nodes: 1,
-      program: (name) => (name === 'root-1' ? old : undefined),
-    });
+    const site = await startDeployment({});
     onTestFinished(() => site.abandon());
     for (const name of ['pi1', 'pi2']) await site.addNode(name, 'root', [], 'free');
     const topology = `apiVersion: tendril/v1
@@ -289,7 +287,6 @@ metadata: { name: milan }
 spec: { regions: { north: { m1: { nodes: { pi1: {} } } } } }`;
     await site.cliWithInput(topology, '--context', 'root', 'apply', '-f', '-', '--wait');
     const { stdout } = await upgrade(site, good);
-    expect(stdout).toContain('root-1: passed over: its release knows no upgrades');
     expect(stdout).toMatch(/\npi2: upgraded.*\nmilan-north-m1\/pi1: upgraded.*\nroot: upgraded/);
   },
   LONG_MS,

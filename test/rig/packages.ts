@@ -1,6 +1,6 @@
 /** Packages for upgrades: this checkout under other version numbers, and with defects. */
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
+import { cp, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { PROGRAM } from './tendril-process.ts';
@@ -10,6 +10,8 @@ const run = promisify(execFile);
 export interface PackageChanges {
   readonly version: string;
   readonly cpu?: string;
+  /** Another build, whose program replaces that of the package. */
+  readonly dist?: string;
   /** JavaScript that runs before the program. */
   readonly prelude?: string;
 }
@@ -22,10 +24,11 @@ export async function buildPackage(kind: 'npm' | 'deb' | 'image', folder: string
 
 /** `tarball`: from `buildPackage`. Resolves with the path of a changed copy beside it. */
 export async function changePackage(tarball: string, changes: PackageChanges): Promise<string> {
-  const { cpu = process.arch, prelude = '', version } = changes;
+  const { cpu = process.arch, dist, prelude = '', version } = changes;
   const folder = await mkdtemp(`${tarball}-`);
   await run('tar', ['-xzf', tarball, '-C', folder]);
   const path = (name: string) => join(folder, 'package', name);
+  if (dist) await cp(dist, path('dist'), { recursive: true });
   const manifest = JSON.parse(await readFile(path('package.json'), 'utf8'));
   await writeFile(path('package.json'), JSON.stringify({ ...manifest, version, cpu: [cpu] }));
   for (const name of ['dist/launcher.js', 'dist/tendril.js']) {

@@ -1,4 +1,4 @@
-import { createHash, pbkdf2 } from 'node:crypto';
+import { pbkdf2 } from 'node:crypto';
 import { readdirSync, readlinkSync, rmSync } from 'node:fs';
 import {
   chmod,
@@ -140,28 +140,26 @@ describe('opening', () => {
     await mkdir(join(root, 'lost+found'));
     await writeFile(join(root, '.format.json.new'), '{"for');
     await (await openDataDirectory(root)).release();
-    expect(JSON.parse(await readFile(join(root, 'format.json'), 'utf8'))).toEqual({ format: 2 });
+    expect(JSON.parse(await readFile(join(root, 'format.json'), 'utf8'))).toEqual({ format: 3 });
   });
 
-  it('refuses a newer and an unreadable format, and releases the lock', async () => {
+  it('refuses an older, a newer and an unreadable format, and releases the lock', async () => {
     const file = join(root, 'format.json');
-    await writeFile(file, '{"format": 3, "since": "tomorrow"}');
-    await expect(openDataDirectory(root)).rejects.toMatchObject({ code: 'data_dir_newer' });
+    for (const format of [2, 4]) {
+      const text = JSON.stringify({ format, since: 'tomorrow' });
+      await writeFile(file, text);
+      await expect(openDataDirectory(root)).rejects.toMatchObject({
+        code: 'data_dir_format',
+        message: expect.stringContaining(`has format ${format}, but this version`),
+      });
+      expect(await readFile(file, 'utf8')).toBe(text);
+    }
     for (const text of ['', '{}', '{"format": "1"}', 'x'.repeat(5_000)]) {
       await writeFile(file, text);
       await expect(openDataDirectory(root)).rejects.toMatchObject({ code: 'data_dir_corrupt' });
     }
-    await writeFile(file, '{"format":2}');
+    await writeFile(file, '{"format":3}');
     await (await openDataDirectory(root)).release();
-  });
-
-  it('accepts format 1 and increases it, so that an older version refuses the directory', async () => {
-    const file = join(root, 'format.json');
-    await writeFile(file, '{"format":1}');
-    await expect(openDataDirectory(root, { isOnTrial: true })).rejects.toThrow('by hand');
-    expect(await readFile(file, 'utf8')).toBe('{"format":1}');
-    await (await openDataDirectory(root)).release();
-    expect(JSON.parse(await readFile(file, 'utf8'))).toEqual({ format: 2 });
   });
 });
 
@@ -207,27 +205,6 @@ describe('two processes', () => {
       run.process.kill('SIGKILL');
       await run.ended;
     }
-  });
-
-  it('ignores another user who takes the lock name of older versions, but respects an older version', async () => {
-    const { dev, ino } = await stat(root, { bigint: true });
-    const name = `tendril-${createHash('sha256').update(`${dev}:${ino}`).digest('hex').slice(0, 32)}`;
-    const hold = `require('net').createServer().listen('\\0${name}', () => console.log('listening'))`;
-    const as = async (user: readonly string[]) => {
-      const [program = '', ...words] = [...user, process.execPath, '-e', hold];
-      return new Promise<ProgramRun>((resolve) =>
-        runProgram([program, ...words], (_, run) => resolve(run)),
-      );
-    };
-    const other = await as(['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups']);
-    await (await lockDirectory(root))();
-    other.process.kill('SIGKILL');
-    await other.ended;
-    const older = await as([]);
-    await expect(lockDirectory(root)).rejects.toMatchObject({ code: 'data_dir_locked' });
-    older.process.kill('SIGKILL');
-    await older.ended;
-    await (await lockDirectory(root))();
   });
 
   it('removes the files of a crash between two steps of the lock', async () => {

@@ -18,11 +18,8 @@ import {
   temporaryName,
 } from './files.ts';
 
-/**
- * Increased by each change that older versions would misread. This version also reads all earlier
- * formats. In format 2, stored specs omit default values.
- */
-const FORMAT_VERSION = 2;
+/** Increase it for each change to stored files that a program without the change would misread. */
+const FORMAT_VERSION = 3;
 const FORMAT_FILE = 'format.json';
 const FORMAT_FILE_BYTES = 4096;
 /** Later versions may add fields. */
@@ -41,15 +38,11 @@ export interface DataDirectory {
 }
 
 /**
- * Creates the directory if it is missing. Rejects with data_dir_locked, _newer, _corrupt,
+ * Creates the directory if it is missing. Rejects with data_dir_locked, _format, _corrupt,
  * _read_only, _shared (other users can write to it), _foreign (it has other content) or disk_full.
- * It has changed nothing then. A version on trial refuses an older format, because the old version
- * could not return after the change (ADR 0035).
+ * It has changed nothing then.
  */
-export async function openDataDirectory(
-  directory: string,
-  { isOnTrial = false } = {},
-): Promise<DataDirectory> {
+export async function openDataDirectory(directory: string): Promise<DataDirectory> {
   const path = resolve(directory);
   await makePrivateDirectory(path);
   await access(path, constants.R_OK | constants.W_OK | constants.X_OK).catch((error: unknown) => {
@@ -58,7 +51,7 @@ export async function openDataDirectory(
   await checkOwner(path);
   const release = await lockDirectory(path);
   try {
-    await checkFormat(path, isOnTrial);
+    await checkFormat(path);
   } catch (error) {
     await release();
     throw error;
@@ -93,7 +86,7 @@ async function checkOwner(path: string): Promise<void> {
     );
 }
 
-async function checkFormat(path: string, isOnTrial: boolean): Promise<void> {
+async function checkFormat(path: string): Promise<void> {
   const content = await readWhole(join(path, FORMAT_FILE), FORMAT_FILE_BYTES);
   if (content === null) {
     const others = (await readdir(path)).filter(
@@ -108,18 +101,11 @@ async function checkFormat(path: string, isOnTrial: boolean): Promise<void> {
   if (!parsed.success)
     throw new CodedError('data_dir_corrupt', `${join(path, FORMAT_FILE)} cannot be read`);
   const { format } = parsed.data;
-  if (format > FORMAT_VERSION)
+  if (format !== FORMAT_VERSION)
     throw new CodedError(
-      'data_dir_newer',
-      `${path} has format ${format}, this version reads ${FORMAT_VERSION}`,
+      'data_dir_format',
+      `${path} has format ${format}, but this version of tendril reads only format ${FORMAT_VERSION}`,
     );
-  if (format < FORMAT_VERSION && isOnTrial)
-    throw new CodedError(
-      'conflict',
-      `this version changes the format of ${path}, so it has to be installed by hand`,
-    );
-  // This comes before all other writes, so that older versions refuse the directory from now on.
-  if (format < FORMAT_VERSION) await writeFormat(path);
 }
 
 async function writeFormat(path: string): Promise<void> {

@@ -22,7 +22,6 @@ import { connect, createServer, type Server } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CodedError } from '../../core/model/errors.ts';
 import { codedFileError, systemCode } from './files.ts';
-import { isLockedByOlderVersion } from './older-lock.ts';
 
 const PREFIX = '.lock-';
 const UNFINISHED = '.lock.new-';
@@ -43,7 +42,6 @@ export function isLockFile(name: string): boolean {
  * another process has it.
  */
 export async function lockDirectory(directory: string): Promise<() => Promise<void>> {
-  if (await isLockedByOlderVersion(directory)) throw new CodedError('data_dir_locked', directory);
   const handle = await open(directory, 'r').catch((error: unknown) => {
     throw codedFileError(error);
   });

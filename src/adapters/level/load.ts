@@ -21,15 +21,10 @@ export async function isNew(database: LogDatabase): Promise<boolean> {
   }
   const text = decodeValue(FORMAT_KEY, value)?.toString();
   if (text === undefined || !/^\d{1,9}$/.test(text)) throw corrupt('its format cannot be read');
-  if (Number(text) > FORMAT_VERSION)
+  if (Number(text) !== FORMAT_VERSION)
     throw new CodedError(
-      'data_dir_newer',
-      `the log has format ${text}, this version reads ${FORMAT_VERSION}`,
-    );
-  if (Number(text) < FORMAT_VERSION)
-    throw new CodedError(
-      'data_dir_foreign',
-      `the log has format ${text}, which no released version wrote`,
+      'data_dir_format',
+      `the log has format ${text}, but this version of tendril reads only format ${FORMAT_VERSION}`,
     );
   return false;
 }

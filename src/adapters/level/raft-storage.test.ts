@@ -330,10 +330,10 @@ describe('opening', () => {
   it('refuses a newer format', async () => {
     await write(['one']);
     await tamper((database) => database.put(FORMAT_KEY, encodeValue(FORMAT_KEY, Buffer.from('3'))));
-    await expect(read()).rejects.toMatchObject({ code: 'data_dir_newer' });
+    await expect(read()).rejects.toMatchObject({ code: 'data_dir_format' });
   });
 
-  it('refuses the unreleased format without terms, and does not change it', async () => {
+  it('refuses an older format, and does not change it', async () => {
     await mkdir(directory);
     const records = [
       [entryKey(1), encodeValue(entryKey(1), Buffer.from('one'))],
@@ -343,7 +343,7 @@ describe('opening', () => {
       database.batch(records.map(([key, value]) => ({ type: 'put', key, value }))),
     );
     await expect(read()).rejects.toMatchObject({
-      code: 'data_dir_foreign',
+      code: 'data_dir_format',
       message: expect.stringContaining('format 1'),
     });
     expect(await tamper((database) => database.iterator().all())).toEqual(records);

@@ -15,7 +15,6 @@
  */
 import { crc32 } from 'node:zlib';
 
-/** Format 1 had no terms, and was never released. */
 export const FORMAT_VERSION = 2;
 
 const CHECKSUM_BYTES = 4;

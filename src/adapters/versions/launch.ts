@@ -9,7 +9,7 @@ export const LAUNCH = {
   failure: 'TENDRIL_LAUNCH_FAILURE',
   /** To the launcher: the version to start on trial. */
   next: 'TENDRIL_LAUNCH_NEXT',
-  /** From the old version to the version on trial: its number and its features. */
+  /** From the old version to the version on trial: its protocol version. */
   previous: 'TENDRIL_LAUNCH_PREVIOUS',
 } as const;
 

@@ -3,8 +3,6 @@
  * a connection that it has opened to its parent.
  *
  *  AC10. A cluster computes the grants of a forwarded user from its own copy of the bindings.
- *  AC11. A cluster of an older release gets only requests of admins, and reads of viewers of
- *        everything.
  */
 
 import type { IncomingHttpHeaders } from 'node:http';
@@ -14,7 +12,6 @@ import { isAllowed, type Principal, principalOfRole } from '../../core/access/pr
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Backend } from '../backend.ts';
-import type { ChildCall } from '../child-api.ts';
 
 /** The identity of the user as JSON, URL-encoded. It counts more than the other two headers. */
 const USER_HEADER = 'tendril-user';
@@ -30,28 +27,21 @@ const identitySchema = z.object({
   groups: z.optional(z.array(z.string())),
 });
 
-/** Throws `forbidden` (AC11). `knowsUsers`: the cluster has the feature `access`. */
-export function forwardingHeaders(
-  principal: Principal,
-  { child, headers, method }: ChildCall,
-  knowsUsers: boolean,
-): Record<string, string> {
+/** Throws `forbidden` for a principal that the cluster could not give the same rights. */
+export function forwardingHeaders(principal: Principal): Record<string, string> {
   const { identity, name } = principal;
   const actor = ACTOR_PATTERN.test(name) ? { [ACTOR_HEADER]: name } : {};
-  if (identity && knowsUsers) {
+  if (identity) {
     const user = encodeURIComponent(JSON.stringify(identity));
     return { ...actor, [USER_HEADER]: user, [ROLE_HEADER]: 'viewer' };
   }
-  // The oldest clusters ignore the role, and take each request for that of an admin.
-  const isViewerSafe = knowsUsers || (method === 'GET' && headers?.upgrade === undefined);
-  const roles = isViewerSafe ? (['admin', 'viewer'] as const) : (['admin'] as const);
-  const role = roles.find((wanted) =>
+  const role = (['admin', 'viewer'] as const).find((wanted) =>
     BUILT_IN_ROLES[wanted].every((permission) => isAllowed(principal, permission)),
   );
   if (role) return { ...actor, [ROLE_HEADER]: role };
   throw new CodedError(
     'forbidden',
-    `cluster ${child} runs a release without users, so ${name} needs the role ${roles.at(-1)} for everything; upgrade the cluster`,
+    `${name} needs the role viewer for everything to reach a cluster`,
   );
 }
 

@@ -158,19 +158,6 @@ describe('requests that go down', () => {
     expect((await teams.as('developer', TO_SITE)(list)).text).toContain('upper');
   });
 
-  test('an older cluster gets only admins and viewers of everything (AC11)', async () => {
-    teams.region.backend.oldClusters.add('site');
-    const roleOf = async (user: string) => {
-      const { status, text } = await teams.as(user, TO_SITE)(get('/v1/whoami'));
-      return status === 200 ? JSON.parse(text).roles[0].role : status;
-    };
-    const roles = await Promise.all(['admin', 'observer', 'developer', 'provider'].map(roleOf));
-    const write = await teams.as('observer', TO_SITE)({ method: 'DELETE', path: '/v1/nodes/node' });
-    teams.region.backend.oldClusters.clear();
-    expect(write.text).toContain('needs the role admin for everything; upgrade the cluster');
-    expect(roles).toEqual(['admin', 'viewer', 403, 403]);
-  });
-
   test.each(['/v1', IN_SITE])('headers that name another user have no effect at %s', async (at) => {
     const user = encodeURIComponent(JSON.stringify({ name: 'admin', level: 0 }));
     const headers = { 'tendril-user': user, 'tendril-role': 'admin', connection: 'tendril-user' };

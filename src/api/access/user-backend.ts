@@ -53,8 +53,7 @@ type Internal =
   | 'refuseEscalation'
   | 'rateLimitOf'
   | 'names'
-  | 'dialChild'
-  | 'knowsUsers';
+  | 'dialChild';
 
 export interface UserBackendComponents {
   readonly backend: Backend;
@@ -322,7 +321,7 @@ export class UserBackend implements Omit<Backend, Internal> {
     const headers = {
       ...call.headers,
       ...this.#init.senderHeader(),
-      ...forwardingHeaders(this.principal, call, backend.knowsUsers(child)),
+      ...forwardingHeaders(this.principal),
     };
     return callChild((name) => backend.dialChild(name), { ...call, headers });
   }

@@ -71,7 +71,6 @@ export class MemoryBackend implements Backend {
   ]);
   access = new AccessIndex([]);
   /** Those of a release without users. */
-  readonly oldClusters = new Set<string>();
   /** By cluster: opens a connection to its API. */
   readonly dialling = new Map<string, () => Promise<Duplex>>();
   /** By instance: its output. */
@@ -427,7 +426,6 @@ export class MemoryBackend implements Backend {
   principalOf = (identity: Identity) => this.access.principalOf(identity);
   refuseEscalation = (principal: Principal, request: ClientRequest) =>
     refuseEscalation(this.#core.state, principal, request);
-  knowsUsers = (child: string) => !this.oldClusters.has(child);
   metrics = async () => 'tendril_services 0\n';
 
   #tell(change: ViewChange): void {

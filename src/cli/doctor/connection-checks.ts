@@ -55,7 +55,7 @@ export async function checkConnection(shell: Shell, flags: ConnectionFlags): Pro
       result: status.software === shell.software ? 'ok' : 'warn',
       finding: `orchestrator ${status.software}, this program ${shell.software}`,
       ...(status.software !== shell.software && {
-        advice: 'Update the older one. Until then, features that only one of them has do not work.',
+        advice: 'Upgrade the older one. Until then, only what both versions support works.',
       }),
     });
     const { parent } = status;

@@ -55,6 +55,8 @@ import { NOTHING_STORED } from './stored-assignments.ts';
 export interface AgentInit extends NodeDescription {
   /** The version of tendril, for the parent. */
   readonly software: string;
+  /** Defaults to `PROTOCOL_VERSION`. A program on trial uses the version of its predecessor (UP6). */
+  readonly protocol?: number | undefined;
   readonly random: Random;
   /** Those that differ from the default. */
   readonly overload?: Partial<OverloadLimits> | undefined;
@@ -89,7 +91,7 @@ export class Agent {
       hasVolume: (volume) => this.#parent.volumes?.some(({ name }) => name === volume) ?? false,
     });
     this.#usage = new UsageMonitor({ instances, emit }, init.overload);
-    this.#parent = new NodeUplink({ instances, desired, resources, emit }, init.software);
+    this.#parent = new NodeUplink({ instances, desired, resources, emit }, init);
   }
 
   /** What the instances leave free for tasks. */

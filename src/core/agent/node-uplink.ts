@@ -35,9 +35,9 @@ export class NodeUplink {
       readonly resources: NodeResources;
       readonly emit: EmitEffect;
     },
-    software: string,
+    init: { readonly software: string; readonly protocol?: number | undefined },
   ) {
-    this.#session = new UplinkSession('node', software);
+    this.#session = new UplinkSession('node', init.software, init.protocol);
     this.#instances = components.instances;
     this.#desired = components.desired;
     this.#resources = components.resources;

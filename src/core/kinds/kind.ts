@@ -62,6 +62,8 @@ export interface ResourceKind<
 > {
   /** As in manifests: `Config`. */
   readonly kind: string;
+  /** The protocol version that introduced the kind (ADR 0062). */
+  readonly since: number;
   /** As in commands and paths: `config`, `configs`, and shorter names. */
   readonly singular: string;
   readonly plural: string;
@@ -78,6 +80,8 @@ export interface ResourceKind<
   readonly columns: readonly KindColumn<View>[];
   /** Only if `Stored` differs. Called as soon as a request has been checked. */
   seal?(declaration: Declaration<Spec>, cipher: SecretCipher): Declaration<Stored>;
+  /** Only if some specs need a later protocol version than `since`. */
+  sinceOfSpec?(spec: Stored): number;
   applyRequest(declaration: Declaration<Stored>): ClientRequest;
   deleteRequest(name: string): ClientRequest;
   views(context: ViewContext): readonly View[];

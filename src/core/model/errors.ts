@@ -175,8 +175,8 @@ const table = {
   },
   upgrade_needed: {
     status: 409,
-    message: 'Not all replicas can do that',
-    hint: 'A replica that has just joined reports its release within seconds. Upgrade others.',
+    message: 'Not all replicas support this request',
+    hint: 'Upgrade these replicas. If one has just joined or restarted, retry in a few seconds.',
   },
   limit_reached: {
     status: 409,
@@ -239,10 +239,10 @@ const table = {
     message: 'Another tendril uses this data directory',
     hint: 'Stop the other process, or use another directory: --data-dir.',
   },
-  data_dir_newer: {
+  data_dir_format: {
     status: 503,
-    message: 'The data directory was written by a newer version',
-    hint: 'Use that version or a later one.',
+    message: 'The data directory has a format that this version cannot read',
+    hint: 'Run the version of tendril that wrote it, or choose an empty directory with --data-dir.',
   },
   data_dir_read_only: {
     status: 503,

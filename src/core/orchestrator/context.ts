@@ -14,7 +14,7 @@ import { DiskQuotaSender } from './children/disk-quota-sender.ts';
 import { isSilent } from './children/failure-detection.ts';
 import { Observations } from './children/observations.ts';
 import type { OrchestratorEffect, OrchestratorInit } from './contract.ts';
-import { GroupFeatures } from './group-features.ts';
+import { GroupProtocol } from './leadership/group-protocol.ts';
 import { ChangeFeed } from './state/change-feed.ts';
 import type { NewEvent } from './state/changes.ts';
 import { OrchestratorState } from './state/state.ts';
@@ -36,7 +36,7 @@ export class OrchestratorContext {
   readonly state: OrchestratorState;
   readonly observations: Observations;
   readonly feed = new ChangeFeed();
-  readonly features = new GroupFeatures(this);
+  readonly protocol = new GroupProtocol(this);
   readonly diskQuotas = new DiskQuotaSender(this);
   readonly budget: StepBudget;
   readonly users: UserContext;

@@ -347,9 +347,9 @@ export class Orchestrator {
     this.#context.diskQuotas.ofParent.clear();
     const hello = this.#parent.opened(session, () => this.#statusForParent(), this.#context.nowMs);
     if (!hello) return;
-    const software = this.#context.features.announce();
+    const protocol = this.#context.protocol.announce();
     const access = digestOfEntries(this.state, this.state.access.inherited);
-    const message = { ...hello, software, ...(access && { access }) };
+    const message = { ...hello, protocol, ...(access && { access }) };
     this.#context.emit({ type: 'sendToParent', message });
   }
 
@@ -375,8 +375,8 @@ export class Orchestrator {
     this.#siblings.timePassed();
     this.#context.readings.timePassed(nowMs);
     this.#role.requestLeadForParent?.();
-    if (this.#parent.isOpen && this.#context.features.areNew)
-      this.#context.emit({ type: 'restartUplink', reason: 'all replicas are upgraded' });
+    if (this.#parent.isOpen && this.#context.protocol.hasChanged)
+      this.#context.emit({ type: 'restartUplink', reason: 'the protocol version has changed' });
     this.#queue.timePassed(nowMs);
     this.#formationRounds.timePassed();
     if (!this.#context.areChildrenKnown || this.#queue.isAnyWaiting)

@@ -9,7 +9,6 @@
 
 import { distanceKm, leastDistanceKm } from '../capacity/geo.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
-import { type Feature, hasFeature, versionOf } from '../model/features.ts';
 import { isTrustedLabel } from '../model/labels.ts';
 import { type SummaryGroup, UNCLEAR } from '../model/messages/summary.ts';
 import { nameOfVariant, type Variant } from '../model/spec/variant-schema.ts';
@@ -94,10 +93,8 @@ export const CANDIDATE_CONSTRAINTS: readonly CandidateConstraint[] = [
   {
     kind: 'software',
     isTemporary: true,
-    isMet: (demand, candidate) =>
-      demand.features.length === 0 || missingFeature(demand, candidate) === undefined,
-    reason: (demand, candidate) =>
-      `runs tendril ${versionOf(candidate.software ?? '')}, which does not support ${missingFeature(demand, candidate)}`,
+    isMet: ({ since }, { protocol }) => since <= protocol,
+    reason: ({ since }, { protocol }) => `has protocol version ${protocol}, needs ${since}`,
   },
   {
     kind: 'host_port',
@@ -107,16 +104,6 @@ export const CANDIDATE_CONSTRAINTS: readonly CandidateConstraint[] = [
     reason: (demand, candidate) => `has port ${usedPort(demand, candidate)} in use`,
   },
 ];
-
-/** A node gets a single instance, so only a cluster has to know `places`. */
-function missingFeature(
-  { features }: Demand,
-  { kind, software = '' }: Candidate,
-): Feature | undefined {
-  return features.find(
-    (feature) => !(feature === 'places' && kind === 'node') && !hasFeature(software, feature),
-  );
-}
 
 /** In a cluster, a port that is used on one node may be free on another. Only the cluster knows. */
 function usedPort({ hostPorts }: Demand, { kind, usedHostPorts }: Candidate): string | undefined {

@@ -30,6 +30,7 @@ function node(
     connected: true,
     cordoned: false,
     instancesOfService: 0,
+    protocol: 1,
     ...more,
   };
 }

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import { limits } from '../base/limits/limits.ts';
 import { mergeSummaries } from '../capacity/summaries.ts';
 import { withDevices } from '../capacity/vectors.ts';
-import { featuresFor } from '../model/features.ts';
 import { summarySchema } from '../model/messages/summary.ts';
 import type { DeviceCounts } from '../model/spec/devices.ts';
 import { explain } from './explain.ts';
@@ -19,7 +18,7 @@ function having(all: DeviceCounts, free: DeviceCounts | null = all) {
 const needing = (devices: DeviceCounts) => demandOf(wanting({}, { resources: { devices } }));
 
 function refusalOf(devices: DeviceCounts, candidate: Candidate): string | undefined {
-  return explain({ ...needing(devices), features: [] }, candidate)?.detail;
+  return explain(needing(devices), candidate)?.detail;
 }
 
 const split = cluster('c', {
@@ -75,12 +74,6 @@ test('children that invent devices leave the merged summary valid, with the real
   });
   const merged = mergeSummaries([...liars, node('real', having({ camera: 1 })).summary]);
   expect(summarySchema.parse(merged).total.devices).toMatchObject({ camera: 1, usb: 1e9 });
-});
-
-test('only children that know devices get a service with them', () => {
-  expect(featuresFor(wanting({}, { resources: { devices: { gpu: 1 } } }).spec)).toEqual([
-    'runtimes',
-  ]);
 });
 
 test.each<DeviceCounts>([{ gpu: 0 }, { gpu: 0.5 }, { gpu: 5_000 }, { GPU: 1 }, { constructor: 1 }])(

@@ -64,6 +64,7 @@ const known = fc
         }));
         const candidate: Candidate = {
           ...rest,
+          protocol: 1,
           name,
           kind,
           connected: up || connected,

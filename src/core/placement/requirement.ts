@@ -2,12 +2,13 @@
  * The input of placement: a requirement as the user has written it, the same as a demand for the
  * filter, and the candidates.
  */
+
 import { isEqual } from '../base/equal.ts';
 import { canonicalArchitecture } from '../capacity/architecture.ts';
 import type { Point } from '../capacity/geo.ts';
 import { fits, requirementOf } from '../capacity/vectors.ts';
-import { type Feature, featuresFor } from '../model/features.ts';
 import type { ResourceVector, Summary } from '../model/messages/summary.ts';
+import { sinceOfSpec } from '../model/protocol-version.ts';
 import type { RuntimeName, ServiceSpec } from '../model/spec/service.ts';
 import { isSamePlace } from '../model/spec/spec-change.ts';
 import type { Variant } from '../model/spec/variant-schema.ts';
@@ -43,8 +44,8 @@ export interface Candidate {
   readonly cordoned: boolean;
   /** How many instances of the same service it has. */
   readonly instancesOfService: number;
-  /** The version of its program with its features. */
-  readonly software?: string | undefined;
+  /** Its protocol version. */
+  readonly protocol: number;
   /** The host ports in use on a node, as `tcp/8080`. */
   readonly usedHostPorts?: ReadonlySet<string> | undefined;
 }
@@ -68,8 +69,8 @@ export interface Demand {
   readonly isNodeHere: boolean;
   /** As `tcp/8080`. */
   readonly hostPorts: readonly string[];
-  /** What the program of the child has to support. */
-  readonly features: readonly Feature[];
+  /** The protocol version that the child needs. */
+  readonly since: number;
   readonly exclude: ReadonlyMap<string, string>;
   readonly tieBreaker: string;
   /** What the nodes of a group have to meet, besides free resources. */
@@ -96,7 +97,7 @@ export function demandOf(requirement: Requirement): Demand {
     node: placement.node ?? null,
     isNodeHere: requirement.isNodeHere === true && cluster === null,
     hostPorts: hostPortsOf(spec),
-    features: featuresFor(spec),
+    since: sinceOfSpec(spec),
     exclude: requirement.exclude ?? new Map(),
     tieBreaker: requirement.tieBreaker,
   };

@@ -1,6 +1,5 @@
 /** Placement of a service with variants, on nodes and in clusters. */
 import { expect, test } from 'vitest';
-import { withFeatures } from '../model/features.ts';
 import { UNCLEAR } from '../model/messages/summary.ts';
 import { readSpec } from '../model/spec/stored-spec.ts';
 import { explain } from './explain.ts';
@@ -13,33 +12,29 @@ const variants = [
   { runtime: 'vm', architecture: 'amd64', disk: 'web' },
 ];
 const demand = demandOf({ spec: readSpec({ variants }, 2), tieBreaker: '' });
-const current = { software: withFeatures('0.2.0') };
 const NAMES = 'variant container/aarch64 or vm/amd64';
 
 const platform = (architecture: string, ...runtimes: string[]) => ({ architecture, runtimes });
 
 test.each<[Candidate, string | undefined]>([
-  [node('n', platform('arm64', 'container'), current), undefined],
-  [node('n', platform('amd64', 'process', 'vm'), current), undefined],
+  [node('n', platform('arm64', 'container')), undefined],
+  [node('n', platform('amd64', 'process', 'vm')), undefined],
   [
-    node('n', platform('amd64', 'container'), current),
+    node('n', platform('amd64', 'container')),
     `has nothing to run ${NAMES} (has amd64 with container)`,
   ],
-  [cluster('c', { a: platform('arm64', 'vm'), b: platform('amd64', 'vm') }, current), undefined],
+  [cluster('c', { a: platform('arm64', 'vm'), b: platform('amd64', 'vm') }), undefined],
   [
-    cluster('c', { a: platform('arm64', 'vm'), b: platform('amd64', 'container') }, current),
+    cluster('c', { a: platform('arm64', 'vm'), b: platform('amd64', 'container') }),
     `has no node for ${NAMES} (has amd64 with container; arm64 with vm)`,
   ],
-  [
-    node('n', platform('amd64', 'vm'), { software: '0.1.0' }),
-    'runs tendril 0.1.0, which does not support runtimes',
-  ],
+  [node('n', platform('amd64', 'vm'), { protocol: 0 }), 'has protocol version 0, needs 1'],
 ])('one node has to have both the runtime and the architecture, case %#', (candidate, refusal) => {
   expect(explain(demand, candidate)?.detail).toBe(refusal);
   expect(typeof evaluate(demand, candidate)).toBe(refusal ? 'string' : 'object');
 });
 
 test('a cluster whose summary has lost the architectures is worth asking', () => {
-  const large = cluster('c', { a: platform(UNCLEAR, 'vm') }, current);
+  const large = cluster('c', { a: platform(UNCLEAR, 'vm') });
   expect(evaluate(demand, large)).toMatchObject({ certain: false });
 });

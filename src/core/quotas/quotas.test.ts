@@ -8,7 +8,6 @@ import { must } from '../base/assert.ts';
 import { limits } from '../base/limits/limits.ts';
 import { namespaceKind } from '../kinds/namespace/kind.ts';
 import { namespaceSchema } from '../kinds/namespace/schema.ts';
-import { withFeatures } from '../model/features.ts';
 import type { ClientRequest } from '../model/requests.ts';
 import { apply } from '../orchestrator/state/apply.ts';
 import type { Command } from '../orchestrator/state/commands.ts';
@@ -172,15 +171,6 @@ describe('instances for each node', () => {
       expect(site.use.instances).toBe(2);
     },
   );
-
-  it('are not limited in a cluster with a replica that would ignore the limit', () => {
-    const site = new QuotaSite();
-    site.request(resource('Namespace', 'default', { quota: { instances: 2 } }));
-    site.software = withFeatures('old', ['places']);
-    site.cluster('east', ['a']);
-    site.request(web({ replicas: 'per-node' }));
-    expect([site.on('east').length, site.allowedAt('east')]).toEqual([1, undefined]);
-  });
 
   it('of two services do not take the same room in one round (QU1)', () => {
     const site = new QuotaSite({ instances: 3 }, 'n1');

@@ -14,8 +14,6 @@
  *  C5. No message is too large for the link. A hello continues in reports, each when the parent
  *      asks for it. If changes need several reports, only the last one has the new version.
  *      Otherwise the parent would take outdated reports for reports about that version (O2).
- *  C6. An older parent takes the first part of a hello for all of it. So that part is as large as
- *      possible, until the parent has said that it takes parts.
  *  C7. Once a whole desired state arrives, the child reports version 0 until that state is in
  *      effect. Its old version may come from a log that the parent has lost.
  */
@@ -24,7 +22,6 @@ import type { FormationReport } from '../../features/micro-clouds/core/formation
 import { firstThatFit } from '../../features/tasks/core/result-size.ts';
 import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
 import { limits } from '../base/limits/limits.ts';
-import { withFeatures } from '../model/features.ts';
 import type {
   DesiredMessage,
   Hello,
@@ -32,12 +29,12 @@ import type {
   Report,
   SentAssignment,
 } from '../model/messages/messages.ts';
-import { UPLINK_VERSION } from '../model/messages/messages.ts';
 import type { ContentsReport } from '../model/messages/node-contents.ts';
 import type { NodeUse } from '../model/messages/node-use.ts';
 import type { ChildReadings } from '../model/messages/readings.ts';
 import { isSameExceptLoad, type Summary } from '../model/messages/summary.ts';
 import type { VolumeReport } from '../model/messages/volume-ids.ts';
+import { PROTOCOL_VERSION } from '../model/protocol-version.ts';
 import type { PortFailure, PublishedAddress } from '../model/spec/publish.ts';
 
 /** The observed state of a child. The report of an unchanged instance is the same object. */
@@ -89,12 +86,10 @@ export type ReceiveResult =
   | { readonly kind: 'nothing' }
   | { readonly kind: 'broken'; readonly reason: string };
 
-/** Room in a hello for what drivers add to it. */
-const HELLO_RESERVE_BYTES = 64 * 1024;
-
 export class UplinkSession {
   readonly #kind: 'node' | 'cluster';
   readonly #software: string;
+  readonly #protocol: number;
   /** null while there is no link. */
   #session: string | null = null;
   /** Whether the parent has answered the hello. */
@@ -108,7 +103,6 @@ export class UplinkSession {
   /** The instances of the hello that have not been sent yet. */
   #restOfHello: InstanceReport[] = [];
   #isNextPartDue = false;
-  #doesParentTakeParts = false;
   #sentFormation: FormationReport | undefined;
   #sentTasks: ReadonlySet<TaskReport> = new Set();
   #sentContents: readonly ContentsReport[] | undefined;
@@ -129,9 +123,10 @@ export class UplinkSession {
   /** Whether the next report has to confirm a new interval. */
   #hasNewInterval = false;
 
-  constructor(kind: 'node' | 'cluster', software: string) {
+  constructor(kind: 'node' | 'cluster', software: string, protocol = PROTOCOL_VERSION) {
     this.#kind = kind;
-    this.#software = withFeatures(software);
+    this.#software = software;
+    this.#protocol = protocol;
   }
 
   get open(): boolean {
@@ -158,7 +153,7 @@ export class UplinkSession {
     this.#isNextPartDue = false;
     const hello: Hello = {
       type: 'hello',
-      protocol: UPLINK_VERSION,
+      protocol: this.#protocol,
       session,
       kind: this.#kind,
       software: this.#software,
@@ -173,11 +168,8 @@ export class UplinkSession {
       ...(status.volumes?.length ? { volumes: [...status.volumes] } : {}),
       ...(status.tasks && status.tasks.size > 0 ? { tasks: this.#allTasks(status.tasks) } : {}),
     };
-    const room = this.#doesParentTakeParts
-      ? limits.reportPartBytes
-      : limits.uplinkMessageBytes - HELLO_RESERVE_BYTES - sizeOf(hello); // C6
     this.#restOfHello = [...status.instances.values()];
-    hello.instances = takePart(this.#restOfHello, room);
+    hello.instances = takePart(this.#restOfHello, limits.reportPartBytes);
     if (this.#restOfHello.length > 0) hello.more = true;
     return hello;
   }
@@ -198,7 +190,7 @@ export class UplinkSession {
     // It changes nothing else, and must not count as a whole state that is empty.
     if (message.tasks || message.contents || message.published || message.access)
       return { kind: 'nothing' };
-    if (!this.#isAnswered) this.#helloAnswered(message);
+    this.#isAnswered = true;
     const { epoch, from, to, set, unset, withdrawn, unused, more } = message;
     if (from === 0) {
       this.#partialState = [];
@@ -221,16 +213,6 @@ export class UplinkSession {
     if (from === to) return { kind: 'nothing' };
     const update = { epoch, version: to, all: false, set, unset, withdrawn, unused };
     return { kind: 'desired', update };
-  }
-
-  #helloAnswered({ takesParts }: DesiredMessage): void {
-    this.#isAnswered = true;
-    this.#doesParentTakeParts = takesParts === true;
-    // An older parent answers the first part. It gets the rest as changes.
-    for (const { id } of this.#restOfHello.splice(0)) {
-      this.#sentReports.delete(id);
-      this.#sentRevision = undefined;
-    }
   }
 
   #nextPartOfHello(session: string): Report {

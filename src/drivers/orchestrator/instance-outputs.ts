@@ -6,7 +6,6 @@ import type { Scope } from '../../core/access/principal.ts';
 import { scopeOfInstance, scopeOfRun } from '../../core/access/scopes.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { hasFeature } from '../../core/model/features.ts';
 import type { InstanceRecord } from '../../core/orchestrator/state/records.ts';
 import { instanceToRead } from '../../core/orchestrator/views/views.ts';
 import { outputOn, taskToRead } from '../../features/tasks/core/run-views.ts';
@@ -113,13 +112,8 @@ export class InstanceOutputs {
     options: LogQuery,
     node?: string,
   ): Promise<Readable> {
-    const { clock, dialChild, driver, readLogs, readLocalLogs } = this.#components;
+    const { dialChild, readLogs, readLocalLogs } = this.#components;
     if (child === this.#localNode && readLocalLogs) return readLocalLogs(instance, options);
-    const link = driver.core.viewContext(clock.nowMs()).observations.children.get(child);
-    // An earlier release would ignore these options, and return other lines.
-    const hasNewOptions = options.previous || options.timestamps || options.sinceMs !== undefined;
-    if (hasNewOptions && link?.session && !hasFeature(link.software, 'operations'))
-      throw tooOldForLogs(child);
     return readLogs(await dialChild(child), instance, options, node);
   }
 
@@ -142,11 +136,4 @@ export class InstanceOutputs {
     const message = 'it has written nothing, or its node has deleted the output after a day';
     throw new CodedError('not_found', `the output of ${id}`, [{ field: '', message }]);
   }
-}
-
-export function tooOldForLogs(child: string): CodedError {
-  return new CodedError(
-    'conflict',
-    `${child} runs a release without --since, --timestamps and --previous; upgrade it, or omit them`,
-  );
 }

@@ -10,7 +10,6 @@ import { rateLimitOf } from '../../core/kinds/namespace/rules.ts';
 import { kindNamed } from '../../core/kinds/registry.ts';
 import { isConnected } from '../../core/model/child-state.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { hasFeature } from '../../core/model/features.ts';
 import type { NodeUsageView } from '../../core/model/messages/node-use.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../../core/model/spec/self-organising.ts';
@@ -340,10 +339,6 @@ export class OrchestratorBackend {
   }
 
   rateLimitOf = (namespace: string) => rateLimitOf(this.#state, namespace);
-
-  knowsUsers(child: string): boolean {
-    return hasFeature(this.#context().observations.children.get(child)?.software ?? '', 'access');
-  }
 
   metrics(withServices: boolean): Promise<string> {
     return this.#components.metrics(withServices);

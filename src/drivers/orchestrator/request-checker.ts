@@ -4,7 +4,6 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import { TokenBucket } from '../../core/base/token-bucket.ts';
 import type { ErrorDetail } from '../../core/model/errors.ts';
-import { commonFeatures } from '../../core/model/features.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
 import { type BlobReference, contentsOf } from '../../core/model/spec/artifact.ts';
 import type { SecretCipher } from '../../core/model/spec/secrets.ts';
@@ -132,13 +131,12 @@ export class RequestChecker {
     return refusal && refused(refusal);
   }
 
-  /** For quotas. Only if all replicas store the size, because they have to count the same. */
+  /** For quotas. The size goes into the log, so that all replicas count the same. */
   async withFolderBytes(request: ClientRequest): Promise<ClientRequest> {
     if (request.type !== 'applyResource' || request.kind !== 'Artifact') return request;
-    const { artifacts, driver } = this.#components;
+    const { artifacts } = this.#components;
     const blob = request.spec as BlobReference;
-    const software = [...driver.core.state.replicas.values()].map((one) => one.software ?? '');
-    if (!blob.folder || !commonFeatures(software).includes('access')) return request;
+    if (!blob.folder) return request;
     return { ...request, folderBytes: await artifacts.sizeOf(blob) };
   }
 

@@ -1,6 +1,5 @@
 /** Sums up an orchestrator, its children and its services, for `tendril status`. */
 import { isConnected } from '../../core/model/child-state.ts';
-import { versionOf } from '../../core/model/features.ts';
 import type { GroupView } from '../../core/model/views/replicas.ts';
 import type { ChildView, ServiceView, StatusView } from '../../core/model/views/views.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
@@ -35,7 +34,7 @@ export function statusView(
     name: state.name,
     level: parentUrl === null ? 'root' : 'cluster',
     epoch: state.epoch,
-    software: versionOf(software),
+    software,
     startedAtMs,
     parent:
       parentUrl === null

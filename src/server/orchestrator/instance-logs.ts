@@ -2,9 +2,8 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { callChild } from '../../api/child-api.ts';
-import { CodedError, ERRORS } from '../../core/model/errors.ts';
+import { CodedError } from '../../core/model/errors.ts';
 import { logsPath } from '../../core/model/views/log-options.ts';
-import { tooOldForLogs } from '../../drivers/orchestrator/instance-outputs.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 
@@ -29,7 +28,6 @@ export async function readInstanceLogs(
   const answer = await callChild(() => Promise.resolve(connection), call).finally(cancelTimer);
   if (answer.statusCode === 200) return answer;
   connection.destroy();
-  if (answer.statusCode === ERRORS.conflict.status) throw tooOldForLogs(`the node of ${instance}`);
   throw new CodedError(
     answer.statusCode === 404 ? 'not_found' : 'unavailable',
     `the output of ${instance}`,

@@ -53,6 +53,7 @@ export interface OrchestratorReplicaInit {
   readonly profile: Profile;
   readonly directory: string;
   readonly software: string;
+  readonly protocol: number;
   readonly formation?: Formation | undefined;
   readonly onFailure: (error: Error) => void;
 }
@@ -141,7 +142,7 @@ function votersOf(members: ReplicatedGroup['membership']): readonly string[] {
 
 function createCore(
   { identity: { publicKeyFingerprint }, positions }: OrchestratorReplicaComponents,
-  { formation, profile, software }: OrchestratorReplicaInit,
+  { formation, profile, protocol, software }: OrchestratorReplicaInit,
   events: readonly EventView[],
 ): Orchestrator {
   const { uid: id, name } = profile;
@@ -150,6 +151,7 @@ function createCore(
     name: orchestratorName(profile),
     epoch: randomBytes(12).toString('hex'),
     software,
+    protocol,
     random: systemRandom,
     labels: profile.labels,
     policy: profile.policy,

@@ -80,7 +80,7 @@ export async function startOrchestrator(
     init,
   );
   const port = new OrchestratorListener({ ...shared, api, localNode, relay }, profile);
-  const maintenance = new ReplicaMaintenance({ ...shared, parent, port }, uid, settings.software);
+  const maintenance = new ReplicaMaintenance({ ...shared, parent, port }, uid, settings);
   const adminToken = new AdminToken(shared, profile);
   // Loaded only if it is used, because most orchestrators answer no DNS questions.
   const dns =

@@ -11,7 +11,6 @@ import type { LeaderAddress } from '../../adapters/tls/leader-forwarding.ts';
 import { replicaPeerOf } from '../../adapters/tls/secure-server.ts';
 import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { withFeatures } from '../../core/model/features.ts';
 import {
   type IssuedCertificates,
   issuedCertificatesSchema,
@@ -43,22 +42,29 @@ export interface ReplicaMaintenanceComponents {
   readonly port: Pick<OrchestratorListener, 'url'>;
 }
 
+interface ProgramVersion {
+  readonly software: string;
+  readonly protocol: number;
+}
+
 export class ReplicaMaintenance implements Subsystem {
   readonly #components: ReplicaMaintenanceComponents;
   readonly #id: string;
-  readonly #software: string;
-  /** The leader that this replica has announced itself to. Earlier releases store no version. */
-  #announcedTo: string | null = null;
+  readonly #version: ProgramVersion;
   #isBusy = false;
   #isStopped = false;
   #cancelTimer: () => void = () => undefined;
   #loggedProblem = '';
 
   /** `id`: the id of this replica. */
-  constructor(components: ReplicaMaintenanceComponents, id: string, version: string) {
+  constructor(
+    components: ReplicaMaintenanceComponents,
+    id: string,
+    { protocol, software }: ProgramVersion,
+  ) {
     this.#components = components;
     this.#id = id;
-    this.#software = withFeatures(version);
+    this.#version = { protocol, software };
   }
 
   start(): void {
@@ -122,18 +128,14 @@ export class ReplicaMaintenance implements Subsystem {
     const record = core.state.replicas.get(this.#id);
     if (record === undefined || port.url === null) return false;
     if (record.holdsAuthority !== this.#holdsAuthority()) return true;
-    const isNewVersion = record.software !== this.#software;
-    return record.url !== port.url || (isNewVersion && this.#announcedTo !== this.#leader());
+    const { protocol, software } = this.#version;
+    return record.url !== port.url || record.software !== software || record.protocol !== protocol;
   }
 
   /** Undefined outside a formed cluster, where operators choose the voters. */
   #holdsAuthority(): boolean | undefined {
     const { core, identity } = this.#components;
     return core.state.formations.own ? identity.authority !== null : undefined;
-  }
-
-  #leader(): string {
-    return this.#components.group.leader?.id ?? this.#id;
   }
 
   async #fulfil(): Promise<void> {
@@ -153,9 +155,9 @@ export class ReplicaMaintenance implements Subsystem {
 
   async #announce(): Promise<void> {
     const { group, driver, port } = this.#components;
-    const leader = this.#leader();
     const announcement = {
-      ...{ url: must(port.url, 'an open port'), software: this.#software },
+      url: must(port.url, 'an open port'),
+      ...this.#version,
       holdsAuthority: this.#holdsAuthority(),
     };
     if (group.log.status?.role === 'leader')
@@ -165,7 +167,6 @@ export class ReplicaMaintenance implements Subsystem {
       group.log.wantLeadership(); // on demand: then the next attempt finds a leader
       throw new CodedError('no_quorum');
     }
-    this.#announcedTo = leader;
   }
 
   /**

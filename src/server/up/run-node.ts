@@ -25,6 +25,7 @@ export interface NodeSettings {
   /** The cluster that the node founds. */
   readonly formation?: Formation | undefined;
   readonly software: string;
+  readonly protocol: number;
   /** The same one at each call. */
   readonly openUpgrader: () => Promise<Upgrader>;
   readonly dockerHost: string | undefined;

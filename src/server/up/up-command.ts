@@ -1,4 +1,5 @@
 /** `tendril up` */
+
 import type { Command } from 'commander';
 import { chooseDataDirectory } from '../../adapters/file-store/choose-directory.ts';
 import { jsonLogger, LOG_LEVELS, textLogger } from '../../adapters/log-lines/logger.ts';
@@ -7,7 +8,7 @@ import { takeLaunch } from '../../adapters/versions/launch.ts';
 import { Exit } from '../../cli/exit-codes.ts';
 import { addExamples } from '../../cli/options.ts';
 import type { Shell } from '../../cli/shell.ts';
-import { onTrial } from '../../core/model/features.ts';
+import { FIRST_PROTOCOL_VERSION, PROTOCOL_VERSION } from '../../core/model/protocol-version.ts';
 import type { Upgrader } from '../../features/upgrades/node/upgrader.ts';
 import type { Logger } from '../../ports/logger.ts';
 import { type RunningNode, up } from './up.ts';
@@ -59,7 +60,12 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
     { ...parseFlags(flags), directory, token, environmentToken, dockerHost },
     {
       loggerOf,
-      software: previous === undefined ? shell.software : onTrial(shell.software, previous),
+      software: shell.software,
+      // The previous program has to understand the log and the assignments if it returns (UP6).
+      protocol: Math.min(
+        PROTOCOL_VERSION,
+        Number(previous ?? PROTOCOL_VERSION) || FIRST_PROTOCOL_VERSION,
+      ),
       openUpgrader: (logger) => {
         // A version must not pass its trial before all of its parts have started.
         upgrader ??= Promise.all([

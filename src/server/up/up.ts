@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { openDataDirectory } from '../../adapters/file-store/data-directory.ts';
 import { FileStore } from '../../adapters/file-store/store.ts';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
-import { isOnTrial } from '../../core/model/features.ts';
 import { closeAll } from '../../drivers/close-all.ts';
 import type { Upgrader } from '../../features/upgrades/node/upgrader.ts';
 import type { Logger } from '../../ports/logger.ts';
@@ -19,6 +18,8 @@ export interface UpContext {
   /** Returns the logger for the node with this name. */
   readonly loggerOf: (node: string) => Logger;
   readonly software: string;
+  /** The protocol version to announce. On trial, that of the previous program (UP6). */
+  readonly protocol: number;
   readonly openUpgrader: (logger: Logger) => Promise<Upgrader>;
   readonly onFailure: (error: Error) => void;
 }
@@ -32,9 +33,7 @@ export interface RunningNode extends Omit<NodeParts, 'stop'> {
 
 /** If it rejects with a CodedError, everything is released. */
 export async function up(options: UpOptions, context: UpContext): Promise<RunningNode> {
-  const directory = await openDataDirectory(options.directory, {
-    isOnTrial: isOnTrial(context.software),
-  });
+  const directory = await openDataDirectory(options.directory);
   try {
     const store = new FileStore(join(directory.path, 'documents'));
     const clock = systemClock;
@@ -50,6 +49,7 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
         directory: directory.path,
         machine: { directory: directory.path, uid: profile.uid },
         software: context.software,
+        protocol: context.protocol,
         openUpgrader: () => context.openUpgrader(logger),
         dockerHost: options.dockerHost,
         certificateLifetimeMs: options.certificateLifetimeMs,

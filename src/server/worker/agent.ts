@@ -102,6 +102,7 @@ export interface AgentSettings {
   readonly profile: Profile;
   readonly machine: InstanceHome;
   readonly software: string;
+  readonly protocol: number;
   /** The private key of this node. */
   readonly keyPem: string;
   /** Called at each start of an instance, because the parent may move. */
@@ -209,7 +210,7 @@ async function createDriver(
   runtimes: readonly Runtime[],
   detections: readonly (Detection & Pick<Runtime, 'name'>)[],
 ): Promise<AgentDriver> {
-  const { profile, machine, keyPem, software, onStreamRequest, onFailure } = settings;
+  const { profile, machine, keyPem, software, protocol, onStreamRequest, onFailure } = settings;
   const { directory } = machine;
   const loadFile = profile.loadFrom && (await openLoadFile(logger, profile.loadFrom));
   const positionFile =
@@ -251,6 +252,7 @@ async function createDriver(
     {
       name: profile.name,
       software,
+      protocol,
       architecture: inventory.architecture,
       runtimes: detections.flatMap(({ available, name }) => (available ? name : [])),
       isUnisolated: detections.some(({ isUnisolated }) => isUnisolated),

@@ -54,6 +54,7 @@ export interface LocalNodeInit {
   readonly machine: InstanceHome;
   readonly cluster?: ClusterListener | undefined;
   readonly software: string;
+  readonly protocol: number;
   readonly dockerHost: string | undefined;
   readonly onFailure: (error: Error) => void;
 }

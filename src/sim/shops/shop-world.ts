@@ -4,7 +4,6 @@
  */
 import { sleep } from '../../async/sleep.ts';
 import { must } from '../../core/base/assert.ts';
-import { withFeatures } from '../../core/model/features.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
 import type { ViewContext } from '../../core/orchestrator/views/views.ts';
@@ -22,7 +21,7 @@ import { HEAD_OFFICE, SHOP_LABELS, type SiteName } from './shop-services.ts';
 import { ROOT, Site } from './site.ts';
 import { Uptime } from './uptime.ts';
 
-export const SOFTWARE = withFeatures('1.0.0');
+export const SOFTWARE = '1.0.0';
 const REQUEST_TIMEOUT_MS = 2_000;
 
 export class ShopWorld extends NodeWorld<ShopKnobs> {

@@ -196,10 +196,7 @@ export const limits = {
   reasonLength: 1024,
   /** Characters of the path to a node. Protects the size of reports. Names of four levels fit. */
   nodePathLength: 255,
-  /**
-   * Characters of a program's version with its features. Protects the size of messages. Release 0.1
-   * accepts only 64.
-   */
+  /** Characters of a program's version. Protects the size of messages. */
   softwareLength: 256,
   ...treeLimits,
   ...logLimits,

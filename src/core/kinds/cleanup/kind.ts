@@ -8,6 +8,7 @@ const KIND = 'CleanupPolicy';
 
 export const cleanupKind: ResourceKind<CleanupSpec, CleanupView> = {
   kind: KIND,
+  since: 1,
   singular: 'cleanuppolicy',
   plural: 'cleanuppolicies',
   short: ['cleanup'],

@@ -9,6 +9,7 @@ import { type ConfigSpec, type ConfigView, configSchema, configViewSchema } from
 
 export const configKind: ResourceKind<ConfigSpec, ConfigView> = {
   kind: 'Config',
+  since: 1,
   singular: 'config',
   plural: 'configs',
   short: ['cfg'],

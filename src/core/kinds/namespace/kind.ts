@@ -16,6 +16,7 @@ const KIND = 'Namespace';
 
 export const namespaceKind: ResourceKind<NamespaceSpec, NamespaceView> = {
   kind: KIND,
+  since: 1,
   singular: 'namespace',
   plural: 'namespaces',
   short: ['ns'],

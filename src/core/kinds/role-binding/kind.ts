@@ -13,6 +13,7 @@ const KIND = 'RoleBinding';
 
 export const roleBindingKind: ResourceKind<RoleBindingSpec, RoleBindingView> = {
   kind: KIND,
+  since: 1,
   singular: 'rolebinding',
   plural: 'rolebindings',
   short: [],

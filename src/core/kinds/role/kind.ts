@@ -10,6 +10,7 @@ const KIND = 'Role';
 
 export const roleKind: ResourceKind<RoleSpec, RoleView> = {
   kind: KIND,
+  since: 1,
   singular: 'role',
   plural: 'roles',
   short: [],

@@ -17,6 +17,7 @@ import { sealSecret } from './seal.ts';
 
 export const secretKind: ResourceKind<SecretSpec, SecretView, SealedSecretSpec> = {
   kind: 'Secret',
+  since: 1,
   singular: 'secret',
   plural: 'secrets',
   short: [],

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { withFeatures } from '../../model/features.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import { contentsOf, type SecretCipher, type SecretValues } from '../../model/spec/secrets.ts';
 import { serviceSchema } from '../../model/spec/service.ts';
@@ -140,14 +139,6 @@ describe('a secret', () => {
     site.request(secret({ username: 'ada', password: 'lion' }, 'hub'));
     expect(contentsOn(site, 'web-2').imageLogin).toMatchObject({ password: 'lion' });
     expect(changeOf(before, specOn(site, 'web-2') ?? before)).toBe('settings');
-  });
-
-  test('goes only to children that know secrets', () => {
-    const site = running();
-    site.software = withFeatures('test').replace('.secrets', '');
-    site.node('old');
-    site.request(web({ replicas: 2, secrets: [{ name: 'db' }], placement: { node: 'old' } }));
-    expect(site.on('old')).toEqual([]);
   });
 });
 

@@ -5,6 +5,7 @@
 import { withContents } from '../../../services/reconcile/core/contents.ts';
 import { serviceView } from '../../../services/reconcile/core/service-views.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
+import { sinceOfSpec } from '../../model/protocol-version.ts';
 import { type ServiceSpec, serviceSchema } from '../../model/spec/service.ts';
 import { type ServiceView, serviceViewSchema } from '../../model/views/views.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
@@ -14,6 +15,8 @@ import { serviceColumns } from './columns.ts';
 
 export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
   kind: 'Service',
+  since: 1,
+  sinceOfSpec,
   singular: 'service',
   plural: 'services',
   short: ['svc'],

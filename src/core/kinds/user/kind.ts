@@ -11,6 +11,7 @@ const KIND = 'User';
 
 export const userKind: ResourceKind<UserSpec, UserView> = {
   kind: KIND,
+  since: 1,
   singular: 'user',
   plural: 'users',
   short: [],

@@ -14,6 +14,7 @@ import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { isServerAddress } from '../../base/urls.ts';
+import { protocolVersionSchema } from '../protocol-version.ts';
 import { nameSchema } from '../spec/service.ts';
 import { LEADERSHIP_MODES, REPLICA_ROLES } from '../views/replicas.ts';
 import { CHILD_KINDS } from './membership.ts';
@@ -118,8 +119,8 @@ export type SealedSecrets = z.output<typeof sealedSchema>;
 export const replicaRenewRequestSchema = z.object({ csrPem: pem, serverNames });
 export const replicaMoveRequestSchema = z.object({
   url: replicaUrl,
-  /** The version of its program with its features. Earlier releases do not send it. */
-  software: z.optional(boundedString(limits.softwareLength)),
+  software: boundedString(limits.softwareLength),
+  protocol: protocolVersionSchema,
   /** See `ReplicaAnnouncement`. */
   holdsAuthority: z.optional(z.boolean()),
 });

@@ -37,6 +37,7 @@ import { tolerant } from '../compatibility.ts';
 import { INSTANCE_STATES } from '../instance-state.ts';
 import { labelChangesSchema } from '../labels.ts';
 import { fullNameSchema } from '../names.ts';
+import { protocolVersionSchema } from '../protocol-version.ts';
 import {
   closedPortSchema,
   publishedAddressesSchema,
@@ -53,8 +54,6 @@ import { nodeUseSchema } from './node-use.ts';
 import { childReadingsSchema } from './readings.ts';
 import { summarySchema } from './summary.ts';
 import { knownVolumesSchema, volumeReportsSchema } from './volume-ids.ts';
-
-export const UPLINK_VERSION = 1;
 
 const session = boundedString(64).check(z.minLength(1));
 const version = z.int().check(z.minimum(0));
@@ -181,7 +180,7 @@ export const assignmentSchema = z.strictObject({
   isStaging: z.optional(z.literal(true)),
   /** For a cluster, with an instance for each place: how many a quota allows there. */
   allowedCopies: z.optional(copyCount),
-  /** During a live migration. Only children with the feature `runtimes` run virtual machines. */
+  /** During a live migration. */
   migration: z.optional(migrationOrderSchema),
   /** The volumes of its service that the child has reported before. Missing: none. */
   knownVolumes: z.optional(knownVolumesSchema),
@@ -195,7 +194,8 @@ export interface Assignment extends Omit<SentAssignment, 'spec'> {
 
 export const helloSchema = z.strictObject({
   type: z.literal('hello'),
-  protocol: z.literal(UPLINK_VERSION),
+  /** A cluster announces the lowest version among its replicas. */
+  protocol: protocolVersionSchema,
   session,
   kind: z.enum(['node', 'cluster']),
   software: boundedString(limits.softwareLength).check(printable),
@@ -277,13 +277,12 @@ export const desiredSchema = z.strictObject({
   set: z.array(assignmentSchema).check(maxItems(limits.instances)),
   unset: z.array(instanceId).check(maxItems(limits.instances)),
   /**
-   * Those of `unset` that may have clients. Their node stops them a few seconds later. Sent to
-   * children with the feature `releases`.
+   * Those of `unset` that may have clients. Their node stops them a few seconds later.
    */
   withdrawn: z.optional(z.array(instanceId).check(maxItems(limits.instances))),
   /**
    * By assignment of a self-organising service: where its instances outside this cluster are. Sent
-   * to clusters with the feature `users`, when it changes.
+   * to clusters when it changes.
    */
   siblings: z.optional(
     z
@@ -300,22 +299,22 @@ export const desiredSchema = z.strictObject({
    * each session, and when it changes.
    */
   formation: z.optional(formationSchema),
-  /** Sent to children with the feature `tasks`. */
+  /** Attempts to start or cancel. Such a message changes nothing else. */
   tasks: z.optional(taskOrdersSchema),
   /** Changes of the configs and secrets that nodes get as files. Sent as `tasks` is. */
   contents: z.optional(contentsOrdersSchema),
-  /** Changes of users and role bindings. Sent to clusters with the feature `access`. */
+  /** Changes of users and role bindings. Sent to clusters . */
   access: z.optional(accessOrdersSchema),
   /** All ports of its services that a cluster has to open. Sent as `tasks` is. */
   published: z.optional(z.array(publishedPortSchema).check(maxItems(limits.publishedPorts))),
   /**
-   * The labels that operators have changed, for the templates of services. Sent to nodes with the
-   * feature `pool`, with the answer to a hello, and after changes.
+   * The labels that operators have changed, for the templates of services. Sent to nodes with
+   * the answer to a hello, and after changes.
    */
   labels: z.optional(labelChangesSchema),
   /**
-   * How long nodes keep images that no instance uses. Null: for ever. Sent to children with the
-   * feature `pool`, with the answer to a hello, and after changes.
+   * How long nodes keep images that no instance uses. Null: for ever. Sent with
+   * the answer to a hello, and after changes.
    */
   imageRetentionMs: z.optional(
     z.nullable(z.int().check(z.minimum(0), z.maximum(limits.cleanupMs))),
@@ -324,8 +323,6 @@ export const desiredSchema = z.strictObject({
   diskQuotas: z.optional(diskQuotasSchema),
   /** Asks for the next part of the hello. Such a message changes nothing else. */
   nextPart: z.optional(z.literal(true)),
-  /** All replicas of the parent take a hello in parts. For clusters with the feature `scale`. */
-  takesParts: z.optional(z.literal(true)),
   /** The time between the child's heartbeats. */
   heartbeatMs,
   /** Sent to members of a formed cluster, when it changes. */

@@ -3,6 +3,7 @@
  * sends the report with its vote, and after changes while another replica leads (Messina, section
  * 4.1, step 2: "the state of the nodes in the network is asked").
  */
+
 import * as z from 'zod/mini';
 import { formationReportSchema } from '../../../features/micro-clouds/core/formation.ts';
 import { gossipAddressSchema } from '../../../features/micro-clouds/core/gossip.ts';
@@ -10,6 +11,7 @@ import { taskReportSchema } from '../../../features/tasks/core/task-messages.ts'
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { tolerant } from '../compatibility.ts';
+import { protocolVersionSchema } from '../protocol-version.ts';
 import { nameSchema } from '../spec/service.ts';
 import { instanceReportSchema } from './messages.ts';
 import { contentsReportSchema } from './node-contents.ts';
@@ -22,6 +24,7 @@ const childReportSchema = z.strictObject({
   name: nameSchema,
   session: boundedString(64).check(z.minLength(1)),
   software: boundedString(limits.softwareLength),
+  protocol: protocolVersionSchema,
   /** The version of the desired state that the child has applied. */
   version: z.int().check(z.minimum(0)),
   summary: summarySchema,

@@ -1,6 +1,5 @@
 /** Manifests with variants, and the plain specs that come from them. */
 import { expect, test } from 'vitest';
-import { featuresFor } from '../features.ts';
 import { validate } from '../validation.ts';
 import { API_VERSION, serviceSchema, serviceSpecSchema } from './service.ts';
 import { changeOf } from './spec-change.ts';
@@ -64,11 +63,10 @@ test.each([
   },
 );
 
-test('is stored whole, and only for programs that know variants', () => {
+test('is stored whole', () => {
   const spec = specOf({ variants: [container, vm] });
   expect(writeSpec(spec)).toEqual({ variants: [container, vm] });
   expect(readSpec(writeSpec(spec), 2)).toEqual(spec);
-  expect(featuresFor(spec)).toEqual(['runtimes']);
 });
 
 test('a stored variant that no node could read is refused where it comes in', () => {

@@ -5,7 +5,6 @@ import { serviceView } from '../../../services/reconcile/core/service-views.ts';
 import { must } from '../../base/assert.ts';
 import { TestOrchestrator } from '../../orchestrator/testing/site.ts';
 import { tolerant } from '../compatibility.ts';
-import { featuresFor } from '../features.ts';
 import { validate } from '../validation.ts';
 import { serviceViewSchema } from '../views/views.ts';
 import { API_VERSION, serviceSchema, serviceSpecSchema } from './service.ts';
@@ -52,7 +51,6 @@ describe('the spec of a virtual machine', () => {
     const sent = readSpec(writeSpec(withContents(state, spec, 'default')), SPEC_FORMAT);
     expect(sent.blobs?.map(({ path }) => path)).toEqual(['kernel', 'disk']);
     expect(missingContents({ resource: () => undefined }, sent, 'default')).toEqual([]);
-    expect(featuresFor(sent)).toContain('runtimes');
   });
 
   it('is readable in the services of a cluster, which has it from its parent', () => {

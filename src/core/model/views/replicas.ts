@@ -19,8 +19,10 @@ export type LeadershipMode = (typeof LEADERSHIP_MODES)[number];
 export interface ReplicaAnnouncement {
   /** `https://host:port` */
   readonly url: string;
-  /** The version of its program with its features. Undefined until the replica announces it. */
+  /** The version of its program . Undefined until the replica announces it. */
   readonly software?: string | undefined;
+  /** Its protocol version, announced together with `software`. */
+  readonly protocol?: number | undefined;
   /** In a formed cluster: it has the key of the certificate authority. */
   readonly holdsAuthority?: boolean | undefined;
 }

@@ -2,7 +2,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { withFeatures } from '../../model/features.ts';
 import {
   type DesiredMessage,
   desiredSchema,
@@ -115,11 +114,9 @@ test("AC4: a site's own user and role of the same name are other ones", () => {
   expect(principalAt(region, 'alice', 1).grants).toMatchObject([{ permissions: ['logs.read'] }]);
 });
 
-test('nodes and clusters of older releases get none', () => {
+test('nodes get none', () => {
   root.saidToChildren.length = 0;
   root.node('n1');
-  root.software = withFeatures('test', ['configs', 'tasks', 'operations', 'runtimes']);
-  root.cluster('older', ['d']);
   root.request(putToken('second', 'user', 'alice'));
   const receivers = root.saidToChildren
     .filter(({ access }) => access)

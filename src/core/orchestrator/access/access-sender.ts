@@ -8,7 +8,6 @@ import { splitByLength } from '../../base/collections/batches.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { type AccessEntry, type AccessOrders, idOfEntry } from '../../model/access.ts';
-import { hasFeature } from '../../model/features.ts';
 import { withoutChanges } from '../children/desired.ts';
 import type { ObservedChild } from '../children/observed-child.ts';
 import type { OrchestratorContext } from '../context.ts';
@@ -31,7 +30,7 @@ export class AccessSender {
     const { state } = this.#context;
     this.#sent.delete(link);
     const isCluster = state.children.get(child)?.record.kind === 'cluster';
-    if (!isCluster || !hasFeature(link.software, 'access')) return;
+    if (!isCluster) return;
     const wanted = accessIndexOf(state).entriesFor(child);
     this.#sent.set(link, wanted);
     if (digest !== digestOfEntries(state, wanted))

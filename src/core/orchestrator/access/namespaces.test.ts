@@ -6,7 +6,6 @@ import {
 import { must } from '../../base/assert.ts';
 import { kindNamed } from '../../kinds/registry.ts';
 import { resolveNames } from '../../kinds/resolve-names.ts';
-import { FEATURES, withFeatures } from '../../model/features.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { TestOrchestrator } from '../testing/site.ts';
 
@@ -84,23 +83,6 @@ test('two teams have services of the same name on one node, with their own confi
 test('a service does not get the config of default in the place of its own', () => {
   apply('Config', 'web', { data: {} });
   expect(service('web.shop', { configs: [{ name: 'web' }] })).toMatchObject(refusal('web.shop'));
-});
-
-test('a service outside of default waits for a node that knows namespaces', () => {
-  site.software = withFeatures('test', FEATURES.slice(0, FEATURES.indexOf('access')));
-  site.node('old');
-  service('web.shop');
-  service('web');
-  expect(site.on('old')).toEqual(['web-2']);
-});
-
-test('an older cluster gets only the published ports of default', () => {
-  site.software = withFeatures('test', FEATURES.slice(0, FEATURES.indexOf('access')));
-  site.cluster('old', ['o1']);
-  service('web.shop', { ports: [{}], publish: [{ port: 8080, at: ['old'] }] });
-  service('web', { ports: [{}], publish: [{ port: 8081, at: ['old'] }] });
-  const { published } = site.saidToChildren.findLast((message) => message.published) ?? {};
-  expect(published).toMatchObject([{ service: '../web' }]);
 });
 
 describe('NS4', () => {

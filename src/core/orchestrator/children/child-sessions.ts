@@ -14,7 +14,6 @@ import type { TaskSessions } from '../../../features/tasks/core/orchestrator/tas
 import { noticeRestoredFirewall } from '../../../services/connections/core/firewall-events.ts';
 import { scopeOfInstance } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
-import { hasFeature } from '../../model/features.ts';
 import type { DesiredMessage, Hello, Report, UpMessage } from '../../model/messages/messages.ts';
 import { isSameExceptLoad } from '../../model/messages/summary.ts';
 import { AccessSender } from '../access/access-sender.ts';
@@ -282,8 +281,6 @@ export class ChildSessions {
     // The first answer sets the interval before the child sends any heartbeat.
     link.heartbeatMs = isGreeting ? heartbeatMs : Math.max(link.heartbeatMs, heartbeatMs);
     link.sentHeartbeatMs = heartbeatMs;
-    const canWithdraw = hasFeature(link.software, 'releases');
-    const canReplace = hasFeature(link.software, 'tasks');
     const cluster = this.#context.placeValues;
     const news = newsFor(
       this.#context,
@@ -291,8 +288,7 @@ export class ChildSessions {
       link,
       isGreeting || hasNewGroup ? this.#role.orchestrators() : null,
     );
-    const abilities = { canLimit: hasFeature(link.software, 'access'), canReplace, canWithdraw };
-    const context = { session, news, isAnswer, heartbeatMs, ...abilities, cluster };
+    const context = { session, news, isAnswer, heartbeatMs, cluster };
     const messages = desiredSince(state, member, known, context);
     for (const message of messages) this.#context.emit({ type: 'sendToChild', child, message });
     link.sentVersion = member.version;

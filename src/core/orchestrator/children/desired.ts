@@ -26,16 +26,15 @@ import type { ObservedChild } from './observed-child.ts';
 export function assignmentFor(
   state: OrchestratorState,
   instance: InstanceRecord,
-  { canLimit, canReplace, cluster }: Pick<DesiredContext, 'canLimit' | 'canReplace' | 'cluster'>,
+  cluster: PlaceValues,
 ): SentAssignment {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
   const { toCluster, toNode } = sentSpecsOf(state.specOf(instance), cluster, state.name);
   const isCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
   const spec = isCluster ? toCluster : toNode;
   const old = replacedInstances(state, instance).find(({ child }) => child === instance.child);
-  const isNear =
-    isCluster && canReplace && instance.avoid === null && old?.id === instance.replaces;
-  const isLimited = isCluster && canLimit && hasLimitedCopies(state, service);
+  const isNear = isCluster && instance.avoid === null && old?.id === instance.replaces;
+  const isLimited = isCluster && hasLimitedCopies(state, service);
   const knownVolumes = knownVolumesOf(state, instance);
   const assignment = {
     id: instance.id,
@@ -85,7 +84,7 @@ export function withoutChanges(
 /** What a child has to know beside its assignments. */
 export type ChildNews = Pick<
   DesiredMessage,
-  'orchestrators' | 'labels' | 'formation' | 'gossip' | 'imageRetentionMs' | 'takesParts'
+  'orchestrators' | 'labels' | 'formation' | 'gossip' | 'imageRetentionMs'
 >;
 
 interface DesiredContext {
@@ -95,12 +94,6 @@ interface DesiredContext {
   /** Whether there has to be a message, even if nothing has changed. */
   readonly isAnswer: boolean;
   readonly heartbeatMs: number;
-  /** Whether the child can stop an instance later, when its clients have left. */
-  readonly canWithdraw: boolean;
-  /** Whether the child knows `Assignment.replaces`. */
-  readonly canReplace: boolean;
-  /** Whether all replicas of the child know `Assignment.allowedCopies`. */
-  readonly canLimit: boolean;
   /** What services may know of this orchestrator. */
   readonly cluster: PlaceValues;
 }
@@ -144,7 +137,7 @@ export function desiredSince(
     let length = 0;
     let end = start;
     for (const step of steps.slice(start, start + limits.desiredBatch)) {
-      const assignment = step.set ? assignmentFor(state, step.set, context) : null;
+      const assignment = step.set ? assignmentFor(state, step.set, context.cluster) : null;
       // The first assignment is always sent. Most messages contain one, whose length does not
       // matter.
       length += assignment && steps.length > 1 ? JSON.stringify(assignment).length : 0;
@@ -159,7 +152,7 @@ export function desiredSince(
     const to = last ? member.version : must(steps[end - 1], 'a step').version;
     const next = message({ from: reached, to, more: from === 0 && !last, set, unset });
     messages.push(
-      withdrawn.length > 0 && context.canWithdraw
+      withdrawn.length > 0
         ? { ...next, withdrawn, ...(unused.length > 0 ? { unused } : {}) }
         : next,
     );

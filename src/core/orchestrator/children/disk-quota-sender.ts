@@ -7,7 +7,6 @@ import { scopeOfAttempt, scopeOfInstance } from '../../access/scopes.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { NamespaceSpec } from '../../kinds/namespace/schema.ts';
-import { hasFeature } from '../../model/features.ts';
 import { type DiskQuota, DiskQuotas } from '../../model/messages/disk-quotas.ts';
 import type { OrchestratorContext } from '../context.ts';
 import { withoutChanges } from './desired.ts';
@@ -69,7 +68,7 @@ export class DiskQuotaSender {
   #send(child: string, scopes: readonly Scope[]): void {
     const context = this.#context;
     const link = context.observations.children.get(child);
-    if (!link?.session || link.via !== null || !hasFeature(link.software, 'access')) return;
+    if (!link?.session || link.via !== null) return;
     const { session } = link;
     const known = this.#sent.get(link);
     const sent = known?.session === session ? known : { session, quotas: new DiskQuotas() };

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { withFeatures } from '../../model/features.ts';
 import {
   type DesiredMessage,
   encodeMessage,
@@ -9,7 +8,6 @@ import {
   type UpMessage,
 } from '../../model/messages/messages.ts';
 import { type ChildStatus, UplinkSession } from '../../uplink/uplink-session.ts';
-import { apply } from '../state/apply.ts';
 import { reportOf, summary, TestOrchestrator, web } from '../testing/site.ts';
 import { HelloParts } from './hello-parts.ts';
 
@@ -51,7 +49,7 @@ function greet(
   return sent;
 }
 
-test('a large hello comes in parts, and counts when it is complete (C5, C6)', () => {
+test('a large hello comes in parts, and counts when it is complete (C5)', () => {
   const root = new TestOrchestrator();
   root.cluster('garching', ['n1']);
   root.request(web({ replicas: 1 }));
@@ -66,8 +64,7 @@ test('a large hello comes in parts, and counts when it is complete (C5, C6)', ()
     expect(root.states()).toEqual({ 'web-1': 'RUNNING' }),
   );
   expect(root.states()).toEqual({ 'web-1': 'STARTING' });
-  expect(Math.max(...first.map(sizeOf))).toBeLessThan(limits.uplinkMessageBytes);
-  expect(sizeOf(must(first[0], 'a hello'))).toBeGreaterThan(0.95 * limits.uplinkMessageBytes);
+  expect(Math.max(...first.map(sizeOf))).toBeLessThan(limits.reportPartBytes + 1_024);
 
   const second = greet(root, child, { ...statusOf([...invented(200), last], version), epoch });
   expect(second.map(({ more }) => more)).toEqual([true, true, true, true, undefined]);
@@ -76,31 +73,6 @@ test('a large hello comes in parts, and counts when it is complete (C5, C6)', ()
   const next = child.report({ ...statusOf([reportOf('web-1', 'RUNNING')], version), epoch }, 0);
   root.step({ type: 'childMessageReceived', child: 'garching', message: must(next, 'a report') });
   expect(root.states()).toEqual({ 'web-1': 'RUNNING' });
-});
-
-test('a hello stays whole while another replica of the parent cannot take parts (C6)', () => {
-  const root = new TestOrchestrator();
-  root.cluster('garching', ['n1']);
-  const software = withFeatures('old', ['operations', 'runtimes']);
-  const replica = { id: 'old', name: 'old', url: '', publicKeyFingerprint: '', software };
-  apply(root.core.state, { atMs: 0, command: { type: 'foundGroup', replica } });
-  const child = new UplinkSession('cluster', 'test');
-  const status = statusOf(invented(100));
-  greet(root, child, status);
-  expect(child.linkOpened('next', status, 0).more).toBeUndefined();
-});
-
-test('a parent that answers the first part gets the rest as changes (C2, C6)', () => {
-  const child = new UplinkSession('cluster', 'test');
-  const status = { ...statusOf(invented(1_400)), instancesRevision: 1 };
-  const ids = child.linkOpened('s', status, 0).instances.map(({ id }) => id);
-  expect(child.report(status, 0)).toBeNull();
-  child.desiredReceived(ANSWER);
-  for (let report = child.report(status, 0); report; report = child.report(status, 0)) {
-    expect(report.more).toBeUndefined();
-    ids.push(...report.changed.map(({ id }) => id));
-  }
-  expect(ids).toEqual([...status.instances.keys()]);
 });
 
 test('only the last report of many changes has the new version (C5)', () => {

@@ -10,7 +10,6 @@ import { splitByLength } from '../../base/collections/batches.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { ConfigSpec } from '../../kinds/config/schema.ts';
 import type { SealedSecretSpec } from '../../kinds/secret/schema.ts';
-import { FEATURE_OF_NODE_CONTENTS, hasFeature } from '../../model/features.ts';
 import type {
   ContentsOrders,
   ContentsProgress,
@@ -81,8 +80,8 @@ export class NodeContentsSender {
   }
 
   #sendAll(child: string, link: ObservedChild, orders: ContentsOrders): void {
-    const { sentContents: sent, session, software, via } = link;
-    if (session === null || via !== null || !hasFeature(software, FEATURE_OF_NODE_CONTENTS)) return;
+    const { sentContents: sent, session, via } = link;
+    if (session === null || via !== null) return;
     for (const id of orders.unset) sent.delete(id);
     for (const { digest, id } of orders.set) sent.set(id, digest);
     const message = withoutChanges(this.#context.state, link, session);
@@ -214,13 +213,8 @@ export function progressOf(
         examples.push({ node: node === '' ? name : `${name}/${node}`, reason });
     } else if (maySelect(selectorOf(contents), child)) {
       lacking += 1;
-      examples.push({ node: name, reason: reasonToLack(link) });
+      examples.push({ node: name, reason: link.session === null ? 'is not connected' : '' });
     }
   }
   return { ready, lacking, examples: examples.slice(0, limits.lackingNodes) };
-}
-
-function reasonToLack({ session, software }: ObservedChild): string {
-  if (session === null) return 'is not connected';
-  return hasFeature(software, FEATURE_OF_NODE_CONTENTS) ? '' : 'needs a newer release';
 }

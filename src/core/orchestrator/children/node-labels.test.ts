@@ -57,11 +57,6 @@ test('the node is told its changed labels at each hello and after each change', 
   site.hello('n1');
   const both = { site: 'north', old: null };
   expect(told()).toEqual([{}, { site: 'north' }, both, both]);
-  site.software = '0.1.0';
-  site.node('older');
-  label(site, 'older', { site: 'north' });
-  expect(told()).toHaveLength(4);
-  expect(labelsOf(site, 'older')).toEqual({ site: 'north' });
 });
 
 test('a cluster has only trusted labels, and a node not too many', () => {
@@ -90,9 +85,8 @@ function isSelected(site: TestOrchestrator, name: string): boolean {
   return selector.ok && maySelect(selector.value, child);
 }
 
-function clusterThatReports(group: Partial<SummaryGroup>, software?: string): TestOrchestrator {
+function clusterThatReports(group: Partial<SummaryGroup>): TestOrchestrator {
   const site = new TestOrchestrator();
-  site.software = software ?? site.software;
   site.cluster('garching', ['g1']);
   const summary = summaryOf(site, 'garching');
   const groups = summary.groups.map((own) => ({ ...own, ...group }));
@@ -121,9 +115,8 @@ test.for([{ labels: TRUSTED }, { unclearLabels: ['trusted/zone'] }, { unclearLab
   },
 );
 
-test('TL2: the label of a cluster is not enough, nor a cluster of an older release', () => {
-  for (const site of [clusterThatReports({}), clusterThatReports({ labels: TRUSTED }, '0.1.0')]) {
-    label(site, 'garching', TRUSTED);
-    expect([site.on('garching'), isSelected(site, 'garching')]).toEqual([[], false]);
-  }
+test('TL2: the label of a cluster is not enough', () => {
+  const site = clusterThatReports({});
+  label(site, 'garching', TRUSTED);
+  expect([site.on('garching'), isSelected(site, 'garching')]).toEqual([[], false]);
 });

@@ -8,7 +8,6 @@
  *  TL2. A node of a cluster has a trusted label here only if the cluster has the same one here.
  */
 import { includeUnavailable } from '../../capacity/summaries.ts';
-import { hasFeature } from '../../model/features.ts';
 import { isTrustedLabel, type LabelChanges, type Labels, withChanges } from '../../model/labels.ts';
 import { type Summary, type SummaryGroup, UNCLEAR } from '../../model/messages/summary.ts';
 import type { Changes } from '../state/changes.ts';
@@ -33,20 +32,18 @@ const changedSummaries = new WeakMap<
 /** What the child has reported, with its present labels. The same object until one changes. */
 export function summaryOf(
   { labels, record }: ChildState,
-  { software, summary }: Pick<ObservedChild, 'software' | 'summary'>,
+  { summary }: Pick<ObservedChild, 'summary'>,
 ): Summary | null {
   if (summary === null) return null;
   const known = changedSummaries.get(summary);
   if (known && known.labels === labels) return known.summary;
   if (labels === undefined && !includeUnavailable(summary).groups.some(hasTrustedLabel))
     return summary;
-  // A cluster of an older release repeats what its nodes claim.
-  const ofCluster = hasFeature(software, 'access') ? labels : undefined;
   const relabel = (group: SummaryGroup) => ({
     ...group,
     labels: withChanges(
       withoutTrusted(group.labels),
-      record.kind === 'node' ? (labels ?? {}) : confirmedIn(group, ofCluster ?? {}),
+      record.kind === 'node' ? (labels ?? {}) : confirmedIn(group, labels ?? {}),
     ),
   });
   const { groups, unavailable } = summary;

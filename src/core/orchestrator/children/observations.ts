@@ -110,6 +110,7 @@ export class Observations {
     link.sentLabels = null;
     link.sentImageRetentionMs = undefined;
     link.software = hello.software;
+    link.protocol = hello.protocol;
     link.formation = hello.formation ?? null;
     link.sentFormation = '';
     link.gossipAddress = hello.gossipAddress ?? null;
@@ -275,11 +276,11 @@ export class Observations {
           ? 0
           : summaries.reduce((sum, summary) => sum + summary.load * summary.nodes, 0) / nodes,
       children: own.flatMap(([name, link]) => {
-        const { formation, gossipAddress, session, software, summary, version } = link;
+        const { formation, gossipAddress, protocol, session, software, summary, version } = link;
         if (session === null || summary === null) return [];
         return [
           {
-            ...{ name, session, software, version, summary },
+            ...{ name, session, software, protocol, version, summary },
             instances: [...link.instances.values()],
             runningForMs: Object.fromEntries(
               [...link.runs].map(([id, { sinceMs }]) => [id, Math.max(0, nowMs - sinceMs)]),
@@ -315,6 +316,7 @@ export class Observations {
       link.isMissed = false;
       link.session = child.session;
       link.software = child.software;
+      link.protocol = child.protocol;
       link.version = child.version;
       link.sentVersion = child.version;
       link.summary = child.summary;

@@ -1,10 +1,12 @@
 /** What an orchestrator has observed of one child, and of the session with it. */
+
 import type { FormationReport } from '../../../features/micro-clouds/core/formation.ts';
 import type { GossipSettings } from '../../../features/micro-clouds/core/gossip.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
 import type { ContentsReport } from '../../model/messages/node-contents.ts';
 import type { Summary } from '../../model/messages/summary.ts';
 import type { VolumeReport } from '../../model/messages/volume-ids.ts';
+import { FIRST_PROTOCOL_VERSION } from '../../model/protocol-version.ts';
 import type { ChildState } from '../state/records.ts';
 import { HEARTBEAT_MS } from './failure-detection.ts';
 
@@ -21,6 +23,7 @@ export interface ObservedChild {
   /** How long it was last told to keep unused images. Undefined: nothing in this session. */
   sentImageRetentionMs: number | null | undefined;
   software: string;
+  protocol: number;
   summary: Summary | null;
   /** From a formed cluster. */
   formation: FormationReport | null;
@@ -71,6 +74,7 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
     sentLabels: null,
     sentImageRetentionMs: undefined,
     software: '',
+    protocol: FIRST_PROTOCOL_VERSION,
     summary: null,
     formation: null,
     sentFormation: '',

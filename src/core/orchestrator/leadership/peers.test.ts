@@ -75,6 +75,7 @@ class Replica {
       name: child,
       session: 's',
       software: 'test',
+      protocol: 1,
       version: 0,
       summary,
       instances: [],

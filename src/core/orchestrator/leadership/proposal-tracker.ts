@@ -7,18 +7,12 @@ import { type AuditFacts, senderOfJoin } from '../../../features/audit/core/appl
 import type { Sender } from '../../../features/audit/core/schema.ts';
 import { must } from '../../base/assert.ts';
 import { isEqual } from '../../base/equal.ts';
-import {
-  type Feature,
-  featuresForRequest,
-  hasFeature,
-  ownFeatures,
-  withFeatures,
-} from '../../model/features.ts';
 import type { OrchestratorContext } from '../context.ts';
 import type { OrchestratorInput } from '../contract.ts';
 import type { ParentSession } from '../parent/parent-session.ts';
 import type { RequestAnswer } from '../state/changes.ts';
 import { type Command, encodeCommand } from '../state/commands.ts';
+import { sinceOfRequest } from './request-since.ts';
 
 type ReceivedRequest = Extract<OrchestratorInput, { type: 'requestReceived' }>;
 
@@ -55,30 +49,22 @@ export class ProposalTracker {
     const { init, state } = this.#context;
     if (state.epoch === '')
       this.propose({ type: 'initialise', epoch: init.epoch, name: init.name });
-    const software = withFeatures(init.software);
+    const announced = { software: init.software, protocol: this.#context.protocol.own };
     if (init.replica && state.replicas.size === 0)
-      this.propose({ type: 'foundGroup', replica: { ...init.replica, software } });
+      this.propose({ type: 'foundGroup', replica: { ...init.replica, ...announced } });
   }
 
   proposeRequest({ idempotencyKey, request, sender, ticket }: ReceivedRequest): void {
-    for (const feature of featuresForRequest(request)) {
-      const outdated = this.#replicasWithout(feature);
-      if (outdated.length === 0) continue;
-      const what = `no release that supports ${feature} is reported by ${outdated.join(' and ')}`;
+    const since = sinceOfRequest(request);
+    const outdated = this.#context.protocol.replicasBelow(since);
+    if (outdated.length > 0) {
+      const what = `protocol version ${since} is missing on ${outdated.join(' and ')}`;
       const error = { code: 'upgrade_needed', what, details: [] } as const;
       this.#context.emit({ type: 'answer', ticket, answer: { ok: false, error } });
       return;
     }
-    const hasVersions = this.#replicasWithout('releases').length === 0;
     const [actor, audit] = [sender?.name, this.#auditFactsOf(sender ?? senderOfJoin(request))];
-    const command = {
-      type: 'request',
-      request,
-      idempotencyKey,
-      actor,
-      hasVersions,
-      audit,
-    } as const;
+    const command = { type: 'request', request, idempotencyKey, actor, audit } as const;
     this.#tickets.set(this.propose(command), ticket);
   }
 
@@ -124,18 +110,8 @@ export class ProposalTracker {
     this.#tickets.clear();
   }
 
-  /** This replica counts with what it can do, even if its announcement is not committed yet. */
-  #replicasWithout(feature: Feature): readonly string[] {
-    const { init, state } = this.#context;
-    const others = [...state.replicas.values()]
-      .filter(({ id, software = '' }) => id !== init.replica?.id && !hasFeature(software, feature))
-      .map(({ name }) => name);
-    if (ownFeatures(init.software).includes(feature)) return others;
-    return [init.replica?.name ?? init.name, ...others];
-  }
-
   #auditFactsOf(sender: Sender | undefined): AuditFacts | undefined {
-    if (sender === undefined || this.#replicasWithout('access').length > 0) return undefined;
+    if (sender === undefined) return undefined;
     return { sender, tip: this.#context.state.audit.tip };
   }
 

@@ -27,7 +27,10 @@ type Recovery = Extract<Command, { type: 'recovered' }>;
 
 export function foundGroup(
   state: OrchestratorState,
-  replica: Pick<ReplicaRecord, 'id' | 'name' | 'url' | 'publicKeyFingerprint' | 'software'>,
+  replica: Pick<
+    ReplicaRecord,
+    'id' | 'name' | 'url' | 'publicKeyFingerprint' | 'software' | 'protocol'
+  >,
   atMs: number,
 ): void {
   state.replicas.set(replica.id, { ...replica, role: 'voter', joinedAtMs: atMs, joinedWith: '' });
@@ -96,12 +99,12 @@ export const setReplicaRole: RequestHandler<'setReplicaRole'> = (
 
 export const moveReplica: RequestHandler<'moveReplica'> = (
   state,
-  { holdsAuthority, id, software, url },
+  { holdsAuthority, id, protocol, software, url },
   changes,
 ) => {
   const replica = state.replicas.get(id);
   if (!replica) return refuseRequest('not_found', `replica ${id}`);
-  const announced = { ...replica, url, software, holdsAuthority };
+  const announced = { ...replica, url, software, protocol, holdsAuthority };
   if (isEqual(announced, replica)) return ok({ effect: 'unchanged', name: replica.name });
   state.replicas.set(id, announced);
   changes.groupChanged = replica.url !== url;

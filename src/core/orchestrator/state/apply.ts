@@ -42,11 +42,8 @@ import type { OrchestratorState } from './state.ts';
 import { stampVersions } from './version-stamps.ts';
 
 export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand): AppliedChanges {
-  // Decisions about versions are made only for services that have them.
-  const hasVersions =
-    command.type === 'decide' || (command.type === 'request' && command.hasVersions === true);
   const actor = command.type === 'request' ? command.actor : undefined;
-  const changes = new Changes({ hasVersions, actor });
+  const changes = new Changes(actor);
   applyCommand(state, command, atMs, changes);
   for (const child of changes.reassignedChildren) {
     const member = state.children.get(child);

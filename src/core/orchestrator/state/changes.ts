@@ -35,8 +35,6 @@ export interface AppliedChanges {
 }
 
 export class Changes {
-  /** Whether every replica can store the versions of services. */
-  readonly hasVersions: boolean;
   /** The sender of the request, for example `token k3x9`. Undefined: no user has sent it. */
   readonly actor: string | undefined;
   answer: RequestAnswer | null = null;
@@ -53,11 +51,7 @@ export class Changes {
   groupChanged = false;
   readonly events: NewEvent[] = [];
 
-  constructor({
-    hasVersions = false,
-    actor,
-  }: Partial<Pick<Changes, 'hasVersions' | 'actor'>> = {}) {
-    this.hasVersions = hasVersions;
+  constructor(actor?: string) {
     this.actor = actor;
   }
 

@@ -129,7 +129,7 @@ export type Command =
       readonly type: 'foundGroup';
       readonly replica: Pick<
         ReplicaRecord,
-        'id' | 'name' | 'url' | 'publicKeyFingerprint' | 'software'
+        'id' | 'name' | 'url' | 'publicKeyFingerprint' | 'software' | 'protocol'
       >;
     }
   /** One replica continues alone without its lost majority, or from a backup. */
@@ -144,12 +144,10 @@ export type Command =
       readonly type: 'request';
       readonly request: ClientRequest;
       readonly idempotencyKey?: string | undefined;
-      /** Its sender, for events. Older replicas ignore it. */
+      /** Its sender, for events.  */
       readonly actor?: string | undefined;
-      /** Only if every replica has the feature `access`, and so keeps the audit trail. */
+      /** For the audit trail. Missing if no user has sent the request. */
       readonly audit?: AuditFacts | undefined;
-      /** Whether every replica has the feature `releases`, and so can store versions. */
-      readonly hasVersions?: boolean | undefined;
     }
   | {
       readonly type: 'decide';

@@ -57,10 +57,7 @@ export interface ServiceRecord {
   scaledBy?: string | undefined;
   updatedBy?: string | undefined;
   deletedBy?: string | undefined;
-  /**
-   * The last versions, oldest first. Missing if a replica without the feature `releases` may have
-   * applied the last change, and for services of the parent. Then no update is taken back.
-   */
+  /** The last versions, oldest first. Missing for a service of the parent, which keeps them. */
   versions?: VersionRecord[] | undefined;
   /** Instances of earlier generations are replaced even if they run the same program. */
   restartedAt?: number | undefined;

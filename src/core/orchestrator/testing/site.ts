@@ -1,7 +1,7 @@
 /** An orchestrator without log, links and time of its own, for tests of the core. */
+
 import { assert, must } from '../../base/assert.ts';
 import { mergeSummaries, summaryOfNode } from '../../capacity/summaries.ts';
-import { withFeatures } from '../../model/features.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
 import { ALONE } from '../../model/messages/leadership.ts';
 import type {
@@ -14,6 +14,7 @@ import type {
 } from '../../model/messages/messages.ts';
 import type { Summary } from '../../model/messages/summary.ts';
 import type { PolicyQuestion } from '../../model/policy-module.ts';
+import { PROTOCOL_VERSION } from '../../model/protocol-version.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import { type Position, serviceSpecSchema } from '../../model/spec/service.ts';
 import type { InstanceView } from '../../model/views/views.ts';
@@ -31,7 +32,8 @@ export class TestOrchestrator {
   readonly core: Orchestrator;
   nowMs = 1_000_000;
   /** What children announce that say hello from now on. */
-  software = withFeatures('test');
+  software = 'test';
+  protocol = PROTOCOL_VERSION;
   /** Whether they gossip, as members of a formed cluster do. */
   gossips = false;
   /** The configs and secrets that children have which say hello from now on. */
@@ -209,7 +211,7 @@ export class TestOrchestrator {
     const version = this.versions.get(name) ?? 0;
     const hello = {
       type: 'hello',
-      protocol: 1,
+      protocol: this.protocol,
       session: `${name}-${this.nowMs}`,
       kind,
       software: this.software,

@@ -8,7 +8,6 @@ import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts'
 import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
 import { nameOfUser } from '../../access/access-index.ts';
 import { must } from '../../base/assert.ts';
-import { versionOf } from '../../model/features.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
 import type { ChildView, InstanceView, RefusalView, TokenView } from '../../model/views/views.ts';
@@ -210,7 +209,7 @@ export function childView(name: string, context: ViewContext): ChildView {
     name,
     kind: record.kind,
     state: childState(name, context),
-    software: versionOf(link?.software ?? ''),
+    software: link?.software ?? '',
     registeredAtMs: record.joinedAtMs,
     lastHeardMs: link?.hasConnected ? link.lastHeardMs : null,
     instances: context.state.countOn(name),

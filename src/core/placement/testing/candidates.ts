@@ -30,7 +30,7 @@ export function capacityOf(
   };
 }
 
-const open = { connected: true, cordoned: false, instancesOfService: 0 };
+const open = { connected: true, cordoned: false, instancesOfService: 0, protocol: 1 };
 
 export function node(
   name: string,

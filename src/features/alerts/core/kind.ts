@@ -16,6 +16,7 @@ const KIND = 'Alert';
 
 export const alertKind: ResourceKind<AlertSpec, AlertView, StoredAlertSpec> = {
   kind: KIND,
+  since: 1,
   singular: 'alert',
   plural: 'alerts',
   short: [],

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { withFeatures } from '../../../core/model/features.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
 import { apply } from '../../../core/orchestrator/state/apply.ts';
 import { decodeCommand } from '../../../core/orchestrator/state/commands.ts';
@@ -182,14 +181,5 @@ describe('the audit trail', () => {
     const { changes, unlisted } = differenceOf(undefined, many);
     expect([changes.length, unlisted]).toEqual([limits.auditFields, 30 - limits.auditFields]);
     expect(changes[0]?.after).toHaveLength(limits.auditTextLength);
-  });
-
-  it('stays empty while a replica could not keep it', () => {
-    const site = new TestOrchestrator();
-    const software = withFeatures('old', ['configs', 'releases']);
-    const replica = { id: 'old', name: 'old', url: '', publicKeyFingerprint: '', software };
-    apply(site.core.state, { atMs: 0, command: { type: 'foundGroup', replica } });
-    expect(site.request(web(), undefined, 'ann')?.ok).toBe(true);
-    expect(linesOf(site.core.state)).toEqual([]);
   });
 });

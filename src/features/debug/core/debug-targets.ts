@@ -2,7 +2,6 @@
 import type { Scope } from '../../../core/access/principal.ts';
 import { scopeOfInstance, scopeOfName } from '../../../core/access/scopes.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { hasFeature } from '../../../core/model/features.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import { instanceView, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { parentKey } from '../../../services/reconcile/core/services.ts';
@@ -60,7 +59,5 @@ function choose(
     throw new CodedError('conflict', `${what} is not running (${states})`);
   }
   const { id, child } = chosen;
-  if (!hasFeature(context.observations.children.get(child)?.software ?? '', 'operations'))
-    throw new CodedError('node_unsuitable', `${child} has an older release; upgrade it first`);
   return { instance: id, child };
 }

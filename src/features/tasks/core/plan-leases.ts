@@ -5,7 +5,6 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { add, fits, loadOf, subtract, ZERO } from '../../../core/capacity/vectors.ts';
-import { hasFeature } from '../../../core/model/features.ts';
 import { type ResourceVector, UNCLEAR } from '../../../core/model/messages/summary.ts';
 import { type LabelledChild, mayMatch } from '../../../core/orchestrator/children/child-labels.ts';
 import { FairLines, type PartLine } from './fair-share.ts';
@@ -18,7 +17,7 @@ import type { TaskDemand, WaitingPart } from './waiting-parts.ts';
 export interface TaskChild extends LabelledChild {
   /** Only parts that are bound to this child may run there. */
   readonly isCordoned: boolean;
-  readonly software: string;
+  readonly protocol: number;
   /** How many parts it may lease beyond its free resources, because it ends others quickly. */
   readonly ahead: number;
 }
@@ -189,9 +188,9 @@ function keepRoom({ demand }: WaitingPart, rooms: ReadonlyMap<string, Room>): vo
 }
 
 export function meetsDemand(child: TaskChild, demand: TaskDemand): boolean {
-  const { features, need, runtime, select } = demand;
+  const { need, runtime, select, since } = demand;
   return (
-    features.every((feature) => hasFeature(child.software, feature)) &&
+    since <= child.protocol &&
     child.summary.groups.some(
       (group) =>
         (group.runtimes.includes(runtime) || group.runtimes.includes(UNCLEAR)) &&

@@ -5,8 +5,8 @@
 
 import { Heap, type HeapItem } from '../../../core/base/collections/heap.ts';
 import { requirementOf } from '../../../core/capacity/vectors.ts';
-import { type Feature, featuresFor } from '../../../core/model/features.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
+import { sinceOfSpec } from '../../../core/model/protocol-version.ts';
 import { parseSelector, type Selector } from '../../../core/model/selector.ts';
 import type { RuntimeName } from '../../../core/model/spec/service.ts';
 import type { PartOfRun, PartRecord } from './records.ts';
@@ -19,7 +19,8 @@ export interface TaskDemand {
   readonly need: ResourceVector;
   readonly runtime: RuntimeName;
   readonly select: Selector;
-  readonly features: readonly Feature[];
+  /** The protocol version that the child needs. */
+  readonly since: number;
   readonly place?: string | undefined;
   /** Children that have refused it. */
   readonly refusedBy?: readonly string[] | undefined;
@@ -54,7 +55,7 @@ function demandOfWork(work: TaskWork): TaskDemand {
     need: requirementOf(program),
     runtime: program.runtime,
     select: select.ok ? select.value : [],
-    features: ['tasks' as const, ...featuresFor(program)],
+    since: sinceOfSpec(program),
   };
   const found = { ...demand, key: JSON.stringify([demand, rules.select]) };
   demands.set(work, found);

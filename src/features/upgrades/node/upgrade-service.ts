@@ -5,7 +5,6 @@ import { callChild } from '../../../api/child-api.ts';
 import type { UpgradeRouter } from '../../../api/context.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { versionOf } from '../../../core/model/features.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import { validate } from '../../../core/model/validation.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
@@ -70,7 +69,7 @@ export class UpgradeService implements UpgradeRouter {
     const upgrader = await openUpgrader();
     const fetch = (blob: BlobReference) => artifacts.read(blob, 0);
     const announced = core.state.replicas.get(profile.uid)?.software ?? '';
-    if (versionOf(announced) === versionOf(software)) return upgrader.carryOut(order, fetch);
+    if (announced === software) return upgrader.carryOut(order, fetch);
     return { ...upgrader.carryOut({ ...order, step: 'report' }, fetch), phase: 'starting' };
   }
 

@@ -2,6 +2,7 @@
  * The node's side of an upgrade (ADR 0035). There is one for each process, whatever part the node
  * has. It is loaded with the first order.
  */
+
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { json } from 'node:stream/consumers';
@@ -14,8 +15,8 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { isNewer } from '../../../core/base/versions.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { withFeatures } from '../../../core/model/features.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
+import { PROTOCOL_VERSION } from '../../../core/model/protocol-version.ts';
 import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts';
 import { validate } from '../../../core/model/validation.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -150,7 +151,7 @@ export class Upgrader {
       await folders.keepOnly(ownVersion).catch(() => undefined); // the disk may be full
       throw codedFileError(error);
     }
-    const request = { [LAUNCH.next]: version, [LAUNCH.previous]: withFeatures(ownVersion) };
+    const request = { [LAUNCH.next]: version, [LAUNCH.previous]: String(PROTOCOL_VERSION) };
     return () => replaceProcess({ ...process.env, ...request });
   }
 

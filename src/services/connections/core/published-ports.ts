@@ -7,9 +7,7 @@
  */
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { DEFAULT_NAMESPACE, namespaceOf } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { hasFeature } from '../../../core/model/features.ts';
 import { ABOVE } from '../../../core/model/messages/connections.ts';
 import type { OpenPort, PortFailure, PublishedPort } from '../../../core/model/spec/publish.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -205,17 +203,11 @@ export class PublishedPorts {
   }
 
   #send(name: string, link: ObservedChild): void {
-    const { session, software, via } = link;
+    const { session, via } = link;
     if (this.#context.state.children.get(name)?.record.kind !== 'cluster') return;
-    // It came with the same release as tasks.
-    if (session === null || via !== null || !hasFeature(software, 'tasks')) return;
+    if (session === null || via !== null) return;
     const sent = this.#sent.get(name);
-    // An older cluster would refuse the whole message because of one name with a namespace.
-    const ports = this.portsOf(name).filter(
-      ({ service }) =>
-        hasFeature(software, 'access') ||
-        namespaceOf(service.replaceAll(ABOVE, '')) === DEFAULT_NAMESPACE,
-    );
+    const ports = this.portsOf(name);
     // A cluster that connects again may have others from before.
     if (sent?.session !== session || !isEqual(sent.ports, ports))
       this.#sendPorts(name, link, session, ports);

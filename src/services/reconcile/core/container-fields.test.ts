@@ -1,10 +1,8 @@
 import { expect, test } from 'vitest';
-import { featuresFor, featuresForRequest } from '../../../core/model/features.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { validate } from '../../../core/model/validation.ts';
 import { taskSchema } from '../../../features/tasks/core/kinds/task/schema.ts';
-import { declaredTaskSchema, workOf } from '../../../features/tasks/core/task.ts';
-import { missingContents, withContents } from './contents.ts';
+import { missingContents } from './contents.ts';
 
 const plain = { runtime: 'container', image: 'app:1' };
 const specOf = (fields: object) => serviceSpecSchema.parse({ ...plain, ...fields });
@@ -24,24 +22,6 @@ test.each<[object, string]>([
   expect(validate(serviceSpecSchema, { ...plain, ...fields })).toMatchObject({
     error: [{ field }],
   });
-});
-
-test.each<object>([
-  { imageArchive: 'a' },
-  { imagePullPolicy: 'never' },
-  { capabilities: { drop: ['ALL'] } },
-  { devices: [{ source: '/dev/a' }] },
-  { hostNetwork: true },
-  { tmpfs: [{ path: '/a' }] },
-])('older nodes and replicas do not get %j', (fields) => {
-  const task = declaredTaskSchema.parse({ ...plain, ...fields });
-  const needs = [
-    featuresFor(withContents(withArtifact(false), specOf(fields), 'default')),
-    featuresForRequest({ type: 'applyResource', kind: 'Task', name: 'a', labels: {}, spec: task }),
-    featuresForRequest({ type: 'submitRuns', works: [workOf(task)], runs: [] }),
-  ];
-  for (const features of needs) expect(features).toContain('operations');
-  expect(featuresFor(specOf({}))).toEqual([]);
 });
 
 test.each([

@@ -9,7 +9,6 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
-import type { GroupFeatures } from '../../../core/orchestrator/group-features.ts';
 import type { ChangeFeed } from '../../../core/orchestrator/state/change-feed.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -40,7 +39,6 @@ export interface ReconcileQueueComponents {
   readonly feed: ChangeFeed;
   readonly budget: StepBudget;
   readonly users: UserContext;
-  readonly features: Pick<GroupFeatures, 'has'>;
   /** These two change with time. */
   readonly isParentConnected: boolean;
   readonly isOverloaded: boolean;
@@ -192,7 +190,6 @@ export class ReconcileQueue {
         },
         users: this.#components.users,
         isParentConnected: this.#components.isParentConnected,
-        hasFeature: (feature) => this.#components.features.has(feature),
         tryPlaceOf: (...pair) => this.#tryPlaceOf(...pair),
         isAwaitingScores: () => this.#isAwaitingScores(key),
         placesOf: (spec) => this.#placer.placesOf(spec),

@@ -199,10 +199,10 @@ function dropSuccessorsWithoutData(plan: ServicePlan): void {
  * move, this would keep the cluster from draining the node, and from replacing the instance.
  */
 function forgetTargets(plan: ServicePlan): void {
-  const { state, hasFeature } = plan.context;
+  const { state } = plan.context;
   for (const { child, id, replaces, target } of plan.kept) {
     if (!target?.node || plan.find(replaces ?? '')) continue;
-    if (state.children.get(child ?? '')?.record.kind === 'cluster' && hasFeature('runtimes'))
+    if (state.children.get(child ?? '')?.record.kind === 'cluster')
       plan.decisions.push({ do: 'forgetTarget', instance: id });
   }
 }

@@ -4,7 +4,6 @@
  */
 import { must } from '../../../core/base/assert.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
-import type { Feature } from '../../../core/model/features.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { PlacementFacts } from '../../../core/model/views/decisions.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
@@ -57,8 +56,6 @@ export interface ReconcileContext {
   /** For self-organising services. */
   readonly users: UserContext;
   readonly isParentConnected: boolean;
-  /** Whether all replicas have the feature, and so can apply its decisions. */
-  readonly hasFeature: (feature: Feature) => boolean;
   /** Returns each number once in a round. */
   readonly nextNumber: () => number;
   /** After this many decisions, no further place is searched for in this round (R5). */

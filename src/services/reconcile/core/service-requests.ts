@@ -63,7 +63,7 @@ export const applyService: RequestHandler<'applyService'> = (state, request, cha
     });
     added.replicas = replicas;
     takeVolumes(state, name, spec);
-    noteVersion(added, { declared: added.declared, cause: 'apply', atMs }, changes);
+    noteVersion(added, { declared: added.declared, cause: 'apply', atMs });
     configsChanged(spec, changes);
     changes.changedServices.add(name);
     changes.event(

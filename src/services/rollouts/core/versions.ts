@@ -31,36 +31,26 @@ interface NewVersion {
 
 /** The instances of earlier versions will be replaced. */
 export function addVersion(service: ServiceRecord, version: NewVersion, changes: Changes): void {
-  if (changes.hasVersions) service.versions ??= [versionBefore(service)];
   service.generation += 1;
   service.updatedBy = changes.actor;
   service.specs.set(service.generation, version.spec);
   service.declared = version.declared;
-  noteVersion(service, version, changes);
+  noteVersion(service, version);
 }
 
 /** Adds the present generation to the versions, and forgets the oldest ones. */
 export function noteVersion(
   service: ServiceRecord,
   { cause, sameAs, declared, atMs }: Omit<NewVersion, 'spec'>,
-  changes: Changes,
 ): void {
-  // A replica of an older release would not have the record.
-  if (!changes.hasVersions) {
-    service.versions = undefined;
-    return;
-  }
+  // The parent keeps the versions of its own services, and decides about rollbacks.
+  if (service.owner === 'parent') return;
   const versions = service.versions ?? [];
   const source = versions.find((version) => version.generation === sameAs);
   const outcome = source?.outcome === 'worked' ? 'worked' : 'open';
   const { generation } = service;
   versions.push({ generation, createdAtMs: atMs, cause, sameAs, declared, outcome });
   service.versions = recentVersions(service, versions);
-}
-
-/** A service from before versions were stored. Its instances run, so its version counts as good. */
-function versionBefore({ generation, updatedAtMs, declared }: ServiceRecord): VersionRecord {
-  return { generation, createdAtMs: updatedAtMs, cause: 'apply', declared, outcome: 'worked' };
 }
 
 function recentVersions(service: ServiceRecord, versions: VersionRecord[]): VersionRecord[] {

@@ -227,7 +227,7 @@ export class Candidates {
       connected: true,
       cordoned: false,
       instancesOfService: 0,
-      software: link.software,
+      protocol: link.protocol,
       usedHostPorts,
     };
     let left = (added && before?.candidate.summary) ?? summary;

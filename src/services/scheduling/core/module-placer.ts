@@ -65,11 +65,7 @@ export class ModulePlacer {
       excluded: fitting.length - accepted.length,
     };
     const facts = { ...choice.facts, others: accepted.length - listed.length };
-    // An older replica would compute the hash of the record without the facts of the module.
-    return ok({
-      ...choice,
-      facts: this.#context.features.has('runtimes') ? { ...facts, module } : facts,
-    });
+    return ok({ ...choice, facts: { ...facts, module } });
   }
 }
 

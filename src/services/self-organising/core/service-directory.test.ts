@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { gridOf, mergeGrids } from '../../../core/capacity/grid.ts';
-import { withFeatures } from '../../../core/model/features.ts';
 import type { Endpoint, InstanceReport } from '../../../core/model/messages/messages.ts';
 import type { Position } from '../../../core/model/spec/service.ts';
 import {
@@ -38,7 +37,7 @@ function destination(site: TestOrchestrator, node: string, position: Position): 
       protocol: 1,
       session: `${node}-placed`,
       kind: 'node',
-      software: withFeatures('test'),
+      software: 'test',
       epoch: 'e1',
       version: 0,
       summary: { ...known, groups },

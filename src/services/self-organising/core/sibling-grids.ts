@@ -7,7 +7,6 @@
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { mergeGrids } from '../../../core/capacity/grid.ts';
-import { hasFeature } from '../../../core/model/features.ts';
 import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
 import type { CapacityGrid } from '../../../core/model/spec/self-organising.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
@@ -128,7 +127,7 @@ export class SiblingGrids {
   #sentTo(child: string): SentGrids | null {
     const { observations, state } = this.#context;
     const link = observations.children.get(child);
-    if (!link?.session || link.via !== null || !hasFeature(link.software, 'users')) return null;
+    if (!link?.session || link.via !== null) return null;
     if (state.children.get(child)?.record.kind !== 'cluster') return null;
     const known = this.#sent.get(child);
     if (known?.session === link.session) return known;

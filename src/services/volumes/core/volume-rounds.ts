@@ -60,7 +60,7 @@ export class VolumeRounds implements Rounds {
   }
 
   #findNews(): readonly ChildVolumes[] {
-    const { features, observations, state } = this.#context;
+    const { observations, state } = this.#context;
     const news: ChildVolumes[] = [];
     let count = 0;
     for (const [child, link] of observations.children) {
@@ -76,6 +76,6 @@ export class VolumeRounds implements Rounds {
       } else this.#agreed.set(link, { reports, records });
       if (count >= REPORTS_PER_ENTRY) break;
     }
-    return news.length > 0 && features.has('scale') ? news : [];
+    return news;
   }
 }

@@ -13,6 +13,7 @@ import {
 
 export const artifactKind: ResourceKind<ArtifactSpec, ArtifactView> = {
   kind: 'Artifact',
+  since: 1,
   singular: 'artifact',
   plural: 'artifacts',
   short: [],

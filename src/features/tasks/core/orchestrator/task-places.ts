@@ -37,14 +37,14 @@ export function taskChildren(
 ): KnownChild[] {
   const children: KnownChild[] = [];
   for (const [name, link] of observations.children) {
-    const { session, software } = link;
+    const { protocol, session } = link;
     const member = state.children.get(name);
     if (!member || member.record.isFree || isGone(link, nowMs)) continue;
     const summary = summaryOf(member, link);
     if (summary === null) continue;
     const { kind } = member.record;
     children.push({
-      ...{ name, kind, summary, software, ahead: aheadOf(name) },
+      ...{ name, kind, summary, protocol, ahead: aheadOf(name) },
       cluster: kind === 'cluster' ? name : state.name,
       isCordoned: member.cordoned || member.draining,
       isConnected: session !== null && !isSilent(link, nowMs),

@@ -16,6 +16,7 @@ const KIND = 'ScalingPolicy';
 
 export const scalingPolicyKind: ResourceKind<ScalingPolicySpec, ScalingPolicyView> = {
   kind: KIND,
+  since: 1,
   singular: 'scalingpolicy',
   plural: 'scalingpolicies',
   short: ['scaling'],

@@ -8,6 +8,7 @@ const KIND = 'Topology';
 
 export const topologyKind: ResourceKind<TopologySpec, TopologyView> = {
   kind: KIND,
+  since: 1,
   singular: 'topology',
   plural: 'topologies',
   short: ['topo'],

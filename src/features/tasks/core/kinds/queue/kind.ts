@@ -8,6 +8,7 @@ const KIND = 'Queue';
 
 export const queueKind: ResourceKind<QueueSpec, QueueView> = {
   kind: KIND,
+  since: 1,
   singular: 'queue',
   plural: 'queues',
   short: [],

@@ -1,10 +1,12 @@
 import { namespaceOf } from '../../../../../core/base/namespaces.ts';
 import type { ResourceKind } from '../../../../../core/kinds/kind.ts';
 import { withRelativeNames } from '../../../../../core/kinds/references.ts';
+import { sinceOfSpec } from '../../../../../core/model/protocol-version.ts';
 import type { ResourceRecord } from '../../../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
 import { runView } from '../../run-views.ts';
 import type { DeclaredTask } from '../../task.ts';
+import { workOf } from '../../task.ts';
 import { taskColumns } from './columns.ts';
 import { type TaskView, taskSchema, taskViewSchema } from './schema.ts';
 
@@ -12,6 +14,8 @@ const KIND = 'Task';
 
 export const taskKind: ResourceKind<DeclaredTask, TaskView> = {
   kind: KIND,
+  since: 1,
+  sinceOfSpec: (spec) => sinceOfSpec(workOf(spec).program),
   singular: 'task',
   plural: 'tasks',
   short: [],

@@ -1,18 +1,12 @@
-/**
- * A present release uses what the previous one does not know only where every process that is
- * concerned knows it.
- */
-import { beforeAll, expect, test } from 'vitest';
+/** The next release uses what its protocol version adds only where every process involved has it. */
+import { expect, test } from 'vitest';
 import { configSchema } from '../../src/core/kinds/config/schema.ts';
 import { startDeployment } from '../rig/deployment.ts';
 import { startGroup } from '../rig/group.ts';
-import { previousProgram } from '../rig/previous-release.ts';
+import { useNextRelease } from '../rig/next-release.ts';
 import { PROGRAM } from '../rig/tendril-process.ts';
 
-let previous: string;
-beforeAll(async () => {
-  previous = await previousProgram();
-});
+const next = useNextRelease();
 
 const CONFIG = configSchema.parse({
   apiVersion: 'tendril/v1',
@@ -29,7 +23,7 @@ const READER = {
 test('a service with files waits for a node that knows them', async () => {
   const deployment = await startDeployment({
     nodes: 2,
-    program: (name) => (name === 'root-1' ? previous : PROGRAM),
+    program: (name) => (name === 'root-1' ? PROGRAM : next.program),
   });
   try {
     const api = deployment.api('root');
@@ -53,7 +47,7 @@ test('a service with files waits for a node that knows them', async () => {
 
     const node = deployment.node('root-1');
     await node.stop();
-    node.program = PROGRAM;
+    node.program = next.program;
     await node.start();
     const [instance] = await deployment.running('root', 'pinned', 1);
     expect(instance).toMatchObject({ node: 'root-1', restarts: 0 });
@@ -65,7 +59,7 @@ test('a service with files waits for a node that knows them', async () => {
 test('a config is refused until all replicas know configs, and no replica stops', async () => {
   const group = await startGroup({
     voters: 3,
-    program: (name) => (name === 'n3' ? previous : PROGRAM),
+    program: (name) => (name === 'n3' ? PROGRAM : next.program),
   });
   try {
     const { site } = group;
@@ -79,7 +73,7 @@ test('a config is refused until all replicas know configs, and no replica stops'
 
     const last = site.node('n3');
     await last.stop();
-    last.program = PROGRAM;
+    last.program = next.program;
     await last.start();
     await group.settled();
     await site.until(

@@ -1,14 +1,15 @@
 /** Leaders of neighbouring releases take over from each other; real processes. */
 import { expect, test } from 'vitest';
 import { startGroup } from '../rig/group.ts';
-import { previousProgram } from '../rig/previous-release.ts';
+import { useNextRelease } from '../rig/next-release.ts';
 import { PROGRAM } from '../rig/tendril-process.ts';
 
-test('a present leader and a previous one take over from each other', async () => {
-  const previous = await previousProgram();
+const next = useNextRelease();
+
+test('a newer leader and an older one take over from each other', async () => {
   const group = await startGroup({
     voters: 3,
-    program: (name) => (name === 'root' ? PROGRAM : previous),
+    program: (name) => (name === 'root' ? next.program : PROGRAM),
   });
   try {
     const { site } = group;
@@ -16,18 +17,18 @@ test('a present leader and a previous one take over from each other', async () =
     // On a busy machine, another replica may have taken the lead.
     for (let leader = await group.leader(); leader !== 'root'; ) {
       await site.node(leader).kill();
-      const next = await group.leader(leader);
+      const successor = await group.leader(leader);
       await site.node(leader).start();
-      leader = next;
+      leader = successor;
     }
     await group.run('first');
-    await writers.progress('a present leader');
+    await writers.progress('a newer leader');
 
     await site.root.kill();
     await group.run('second');
     const processes = site.instanceProcesses();
     expect(await group.leader()).not.toBe('root');
-    await writers.progress('a previous leader');
+    await writers.progress('an older leader');
 
     await site.root.start();
     await group.settled();

@@ -1,0 +1,87 @@
+/**
+ * The protocol version: one integer that says which log entries, messages and spec fields a program
+ * understands (ADR 0062). Children announce it to their parent, and replicas to their group.
+ */
+import * as z from 'zod/mini';
+import type { ServiceSpec } from './spec/service.ts';
+import { writeSpec } from './spec/stored-spec.ts';
+
+/** Increase it for each change that a program without the change would ignore or misread. */
+export const PROTOCOL_VERSION = 1;
+
+/** Every program supports it, so it is assumed until a program has announced its own version. */
+export const FIRST_PROTOCOL_VERSION = 1;
+
+export const protocolVersionSchema = z.int().check(z.minimum(FIRST_PROTOCOL_VERSION));
+
+type KeysOf<Union> = Union extends unknown ? keyof Union : never;
+
+/**
+ * The protocol version that introduced each field of a spec. A field that has gained options takes
+ * a function, which returns the version that the options in use need.
+ */
+const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: ServiceSpec) => number)>> =
+  {
+    args: 1,
+    artifacts: 1,
+    blobs: 1,
+    capabilities: 1,
+    command: 1,
+    commandLine: 1,
+    configs: 1,
+    devices: 1,
+    disconnect: 1,
+    disk: 1,
+    entrypoint: 1,
+    env: 1,
+    files: 1,
+    health: 1,
+    hostNetwork: 1,
+    image: 1,
+    imageArchive: 1,
+    imageLogin: 1,
+    imagePullPolicy: 1,
+    initrd: 1,
+    isolation: 1,
+    kernel: 1,
+    module: 1,
+    mounts: 1,
+    namespace: 1,
+    objects: 1,
+    placement: 1,
+    ports: 1,
+    publish: 1,
+    replicas: 1,
+    resources: 1,
+    restart: 1,
+    runtime: 1,
+    script: 1,
+    sealed: 1,
+    secrets: 1,
+    selfOrganising: 1,
+    sharedWith: 1,
+    stopGrace: 1,
+    tmpfs: 1,
+    update: 1,
+    user: 1,
+    uses: 1,
+    variant: 1,
+    variants: 1,
+    volumes: 1,
+    workingDir: 1,
+  };
+
+const LATER_FIELDS = Object.entries(FIELD_SINCE).filter(
+  ([, since]) => since !== FIRST_PROTOCOL_VERSION,
+);
+
+/** The protocol version needed to store or run the spec. Fields at their default do not count. */
+export function sinceOfSpec(spec: ServiceSpec): number {
+  let needed = FIRST_PROTOCOL_VERSION;
+  for (const [field, since] of LATER_FIELDS) {
+    const stored = writeSpec(spec) as { readonly variants?: readonly object[] };
+    if ([stored, ...(stored.variants ?? [])].some((fields) => field in fields))
+      needed = Math.max(needed, typeof since === 'number' ? since : since(spec));
+  }
+  return needed;
+}
