@@ -5,7 +5,10 @@ import { defineConfig } from 'vitest/config';
 delete process.env.NODE_EXTRA_CA_CERTS;
 
 /** Some of these change the environment of their process, or load broken copies of the sources. */
-const ISOLATED = ['test/{broken,faults,fuzz,journeys,long,security}/**/*.test.ts'];
+const ISOLATED = [
+  'test/{broken,faults,fuzz,journeys,long,security}/**/*.test.ts',
+  'src/features/*/e2e/*.test.ts',
+];
 
 // This file knows all tests. scripts/steps/tiers.mjs says which command runs which.
 export default defineConfig({
@@ -36,6 +39,7 @@ export default defineConfig({
         test: {
           name: 'units',
           include: ['src/**/*.test.ts', 'web/**/*.test.ts'],
+          exclude: ISOLATED,
           // The code has no state outside of its objects, so that its tests can share a process.
           isolate: false,
         },

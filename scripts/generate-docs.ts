@@ -10,7 +10,6 @@ import { buildProgram } from '../src/cli/program.ts';
 import type { Shell } from '../src/cli/shell.ts';
 import { must } from '../src/core/base/assert.ts';
 import { formatDuration } from '../src/core/base/duration.ts';
-import { limits } from '../src/core/base/limits/limits.ts';
 import { formatBytes } from '../src/core/base/quantity.ts';
 import { ERRORS } from '../src/core/model/errors.ts';
 import {
@@ -102,8 +101,8 @@ ${rows.join('\n')}
 `;
 }
 
-/** `source`: the text of src/core/base/limits/limits.ts, and of the files that it includes. */
-export function limitsPage(source: string): string {
+/** `source`: the text of the files that define `limits`. */
+export function limitsPage(limits: Readonly<Record<string, number>>, source: string): string {
   const reasons = reasonsIn(source);
   const rows = Object.entries(limits).map(
     ([name, value]) =>

@@ -1,17 +1,11 @@
 /** The generated pages match the code. To update them: `npx vitest run test/docs.test.ts -u`. */
-import { readdirSync, readFileSync } from 'node:fs';
+
 import { expect, test } from 'vitest';
 import { cliPage, errorsPage, limitsPage, protocolsPage } from '../scripts/generate-docs.ts';
 import { sequenceDiagram } from '../scripts/protocol-diagram.ts';
-import { limits } from '../src/core/base/limits/limits.ts';
 import { ERRORS } from '../src/core/model/errors.ts';
 import { attempt } from '../src/features/micro-clouds/core/protocol/protocol.ts';
-
-const SRC = new URL('../src/', import.meta.url);
-const limitsSource = readdirSync(SRC, { encoding: 'utf8', recursive: true })
-  .filter((path) => /core\/(base\/limits\/.*)?limits\.ts$/.test(path))
-  .map((path) => readFileSync(new URL(path, SRC), 'utf8'))
-  .join('');
+import { allLimits, limitsSource } from './rig/all-limits.ts';
 
 test('docs/reference/cli.md has every command, each with an example', async () => {
   const page = await cliPage();
@@ -32,8 +26,8 @@ test('docs/reference/errors.md has every code', async () => {
 });
 
 test('docs/reference/limits.md has every limit', async () => {
-  const page = limitsPage(limitsSource);
-  for (const name of Object.keys(limits)) expect(page).toContain(`| \`${name}\` |`);
+  const page = limitsPage(allLimits, limitsSource);
+  for (const name of Object.keys(allLimits)) expect(page).toContain(`| \`${name}\` |`);
   await expect(page).toMatchFileSnapshot('../docs/reference/limits.md');
 });
 

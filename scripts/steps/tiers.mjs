@@ -24,6 +24,7 @@ const TIERS = [
   // Single files: one creates device files, and the other needs Python.
   { prefix: 'src/drivers/agent/node-devices.test.ts', tier: 'main' },
   { prefix: 'src/cli/api/transport.test.ts', tier: 'main' },
+  { prefix: 'src/features/', folder: '/e2e/', tier: 'faults', isRetried: true },
   { prefix: 'src/', tier: 'fast' },
   { prefix: 'web/', tier: 'fast' },
   { prefix: 'test/sim/', tier: 'fast' },
@@ -54,7 +55,9 @@ export function listTests() {
     .map((path) => {
       // Files directly in test/ check the documentation and the benchmarks.
       if (/^test\/[^/]+$/.test(path)) return { path, tier: 'fast', isRetried: false };
-      const row = TIERS.find(({ prefix }) => path.startsWith(prefix));
+      const row = TIERS.find(
+        ({ folder = '', prefix }) => path.startsWith(prefix) && path.includes(folder),
+      );
       if (!row)
         throw new Error(`${path} is in no tier. Add its folder to scripts/steps/tiers.mjs.`);
       return { path, tier: row.tier, isRetried: row.isRetried ?? false };

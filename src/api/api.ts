@@ -24,19 +24,10 @@ import { limits as defaultLimits } from '../core/base/limits/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { TUNNEL_PATH } from '../core/model/messages/connections.ts';
 import { REPLICAS_HEADER } from '../core/model/messages/leadership.ts';
+import { FEATURE_ROUTES } from '../features/api.ts';
 import { BlobAccess } from '../features/artifacts/api/blob-access.ts';
-import { blobRoutes, PIECE_TYPE } from '../features/artifacts/api/blobs.ts';
-import { instanceObjectRoutes } from '../features/artifacts/api/instance-objects.ts';
-import { objectRoutes } from '../features/artifacts/api/objects.ts';
-import { auditRoutes } from '../features/audit/api/routes.ts';
-import { debugRoutes } from '../features/debug/api/debug.ts';
-import { topRoute } from '../features/debug/api/top.ts';
+import { PIECE_TYPE } from '../features/artifacts/api/blobs.ts';
 import { DEBUG_PATH } from '../features/debug/core/schema.ts';
-import { formationRoutes } from '../features/micro-clouds/api/formations.ts';
-import { operationRoutes } from '../features/micro-clouds/api/operations.ts';
-import { poolRoutes } from '../features/micro-clouds/api/pool.ts';
-import { runRoutes } from '../features/tasks/api/routes.ts';
-import { upgradeRoutes } from '../features/upgrades/api/routes.ts';
 import { asRequest } from '../formats/web-socket-proxy.ts';
 import { nodeConnectionRoutes } from '../services/connections/api/node-connections.ts';
 import { prometheusRoutes } from '../services/connections/api/prometheus.ts';
@@ -194,31 +185,20 @@ function addRoutes(routes: Api, context: RouteContext): void {
   applyRoutes(routes);
   instanceRoutes(routes, context);
   rebalanceRoute(routes);
-  debugRoutes(routes, context);
-  topRoute(routes, context);
   readingRoutes(routes);
-  runRoutes(routes, context);
-  objectRoutes(routes, context);
   childRoutes(routes, context);
   nodeConnectionRoutes(routes, context);
-  poolRoutes(routes, context);
   tokenRoutes(routes, context);
   whoamiRoute(routes);
   volumeRoutes(routes);
   watchRoutes(routes, context);
   decisionRoutes(routes);
-  auditRoutes(routes, context);
-  operationRoutes(routes);
   if (context.replicas) {
     replicaRoutes(routes, context.replicas);
     directoryRoutes(routes, context.replicas);
   }
-  if (context.upgrades) upgradeRoutes(routes, context, context.upgrades);
-  const { admission, blobs, formations } = context;
-  if (blobs) blobRoutes(routes, context, blobs);
-  if (admission && blobs) instanceObjectRoutes(routes, admission, blobs);
-  if (admission) joiningRoutes(routes, context, admission);
-  if (admission && formations) formationRoutes(routes, admission, formations);
+  if (context.admission) joiningRoutes(routes, context, context.admission);
+  for (const addFeatureRoutes of FEATURE_ROUTES) addFeatureRoutes(routes, context);
 }
 
 function addBodyParser(app: Api): void {

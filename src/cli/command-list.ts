@@ -1,5 +1,7 @@
 /** All commands, as `tendril --help` lists them. The code of a command loads when it is called. */
+
 import type { Command } from 'commander';
+import { FEATURE_COMMANDS } from '../features/cli.ts';
 import type { Shell } from './shell.ts';
 
 /** Adds the command to the program. */
@@ -66,30 +68,6 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/delete.ts'),
   },
   {
-    name: 'run',
-    group: 'Deploy:',
-    summary: 'run a command on a node, and show its output',
-    load: () => import('../features/tasks/cli/run.ts'),
-  },
-  {
-    name: 'task',
-    group: 'Deploy:',
-    summary: 'run declared tasks; list, wait for and cancel runs',
-    load: () => import('../features/tasks/cli/task.ts'),
-  },
-  {
-    name: 'artifact',
-    group: 'Deploy:',
-    summary: 'send files and folders to the orchestrator, for services and tasks',
-    load: () => import('../features/artifacts/cli/artifact.ts'),
-  },
-  {
-    name: 'object',
-    group: 'Deploy:',
-    summary: 'store named values that change',
-    load: () => import('../features/artifacts/cli/object.ts'),
-  },
-  {
     name: 'get',
     group: 'Inspect:',
     summary: 'list services, instances, nodes and more',
@@ -114,40 +92,10 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/events.ts'),
   },
   {
-    name: 'top',
-    group: 'Inspect:',
-    summary: 'show the CPU and memory that instances or nodes use',
-    load: () => import('../features/debug/cli/top.ts'),
-  },
-  {
-    name: 'exec',
-    group: 'Inspect:',
-    summary: 'run a command in an instance',
-    load: () => import('../features/debug/cli/exec.ts'),
-  },
-  {
-    name: 'cp',
-    group: 'Inspect:',
-    summary: 'copy files from or to an instance',
-    load: () => import('../features/debug/cli/cp.ts'),
-  },
-  {
-    name: 'port-forward',
-    group: 'Inspect:',
-    summary: 'forward a local port to a service',
-    load: () => import('../features/debug/cli/port-forward.ts'),
-  },
-  {
     name: 'decisions',
     group: 'Inspect:',
     summary: 'show and verify placement decisions',
     load: () => import('../services/scheduling/cli/decisions.ts'),
-  },
-  {
-    name: 'audit',
-    group: 'Inspect:',
-    summary: 'show who changed what, and verify it',
-    load: () => import('../features/audit/cli/audit.ts'),
   },
   {
     name: 'history',
@@ -162,22 +110,10 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('../services/self-organising/cli/resolve.ts'),
   },
   {
-    name: 'query',
-    group: 'Inspect:',
-    summary: 'list the free nodes that match a selector',
-    load: () => import('../features/micro-clouds/cli/query.ts'),
-  },
-  {
     name: 'rollback',
     group: 'Deploy:',
     summary: 'return a service to an earlier version',
     load: () => import('../services/rollouts/cli/rollback.ts'),
-  },
-  {
-    name: 'topology',
-    group: 'Deploy:',
-    summary: 'promote or revert the canaries of a topology',
-    load: () => import('../features/micro-clouds/cli/topology.ts'),
   },
   {
     name: 'promote',
@@ -281,4 +217,5 @@ export const COMMANDS: readonly CommandEntry[] = [
     summary: 'print the version',
     load: () => import('./commands/version.ts'),
   },
+  ...FEATURE_COMMANDS,
 ];

@@ -7,6 +7,7 @@ import type { ResourceKind } from '../core/kinds/kind.ts';
 import { KINDS } from '../core/kinds/registry.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { Labels } from '../core/model/labels.ts';
+import { labelsOfNode } from '../core/model/selector.ts';
 import type { ReplicaView } from '../core/model/views/replicas.ts';
 import type {
   ChildView,
@@ -18,7 +19,6 @@ import type {
   VolumeView,
 } from '../core/model/views/views.ts';
 import type { OperationView } from '../features/micro-clouds/core/operation.ts';
-import { labelsOfNode } from '../features/micro-clouds/core/pool.ts';
 import type { RunView } from '../features/tasks/core/run-view.ts';
 import type { ApiClient } from './api/api-client.ts';
 import type { KindName } from './kinds.ts';

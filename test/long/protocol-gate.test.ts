@@ -1,4 +1,6 @@
-/** The next release uses what its protocol version adds only where every process involved has it. */
+/**
+ * The next release uses what its protocol version adds only where every process involved has it.
+ */
 import { expect, test } from 'vitest';
 import { configSchema } from '../../src/core/kinds/config/schema.ts';
 import { startDeployment } from '../rig/deployment.ts';

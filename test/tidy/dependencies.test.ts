@@ -145,6 +145,13 @@ const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   upgrades: ['artifacts'],
 };
 
+/** The feature lists that are not part of the pure core. */
+const LAYER_OF_LIST: Readonly<Record<string, string>> = {
+  'api.ts': 'api',
+  'cli.ts': 'cli',
+  'effects.ts': 'node',
+};
+
 const FOLDER_FILES_MAX = 32;
 
 const shipped = sourceFiles().filter((file) => file.path.startsWith('src/') && !isForTests(file));
@@ -241,6 +248,6 @@ function moduleOf(path: string): string {
   const [, first = '', second = '', third] = path.split('/');
   if (first === 'core' || first === 'adapters') return `${first}/${second}`;
   if (first !== 'features' && first !== 'services') return first;
-  const layer = third ?? second;
+  const layer = third ?? LAYER_OF_LIST[second] ?? 'core';
   return layer === 'core' ? 'core/feature' : layer;
 }

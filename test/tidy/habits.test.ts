@@ -1,7 +1,8 @@
 /** Habits of STYLE.md that neither the compiler nor the linter can hold. */
+
 import { expect, test } from 'vitest';
-import { limits } from '../../src/core/base/limits/limits.ts';
 import { ERRORS } from '../../src/core/model/errors.ts';
+import { allLimits } from '../rig/all-limits.ts';
 import { functionsOf, isForTests, sourceFiles } from './source-files.ts';
 
 const files = sourceFiles();
@@ -101,7 +102,7 @@ test('every limit limits something', () => {
     .filter(({ path }) => !/\/core\/(base\/limits\/.*)?limits\.ts$/.test(path))
     .map(({ code }) => code);
   expect(
-    Object.keys(limits).filter(
+    Object.keys(allLimits).filter(
       (limit) => !texts.some((code) => new RegExp(`\\b${limit}\\b`).test(code)),
     ),
   ).toEqual([]);

@@ -1,6 +1,4 @@
-import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { sealWebhook } from '../../features/alerts/core/webhook.ts';
 import { providerUrlSchema } from '../model/oidc.ts';
 import { isServerAddress, parseUrl } from './urls.ts';
 
@@ -9,22 +7,6 @@ test.each([
   ...['http:a.example', 'http:///a.example', 'http://a:65536', 'http://', '//a.example'],
 ])('refuses %j', (text) => {
   expect(parseUrl(text)).toBeNull();
-});
-
-test('a webhook shows the origin that Node connects to', () => {
-  const cipher = { seal: String, open: String, digest: String };
-  const piece = fc.constantFrom(
-    ...'a.example 127.0.0.1 0x7f.1 [::1] :80 @ \\ / ? # %40'.split(' '),
-  );
-  fc.assert(
-    fc.property(fc.array(piece, { maxLength: 6 }), (pieces) => {
-      const address = `http://${pieces.join('')}`;
-      if (parseUrl(address) === null) return;
-      const { shown } = sealWebhook(address, cipher);
-      expect([new URL(address).origin, `${new URL(address).origin}/...`]).toContain(shown);
-    }),
-    { numRuns: 2_000 },
-  );
 });
 
 test('a server address has only a host and a port', () => {

@@ -3,12 +3,7 @@
  * what others use.
  */
 
-import { alertKind } from '../../features/alerts/core/kind.ts';
-import { artifactKind } from '../../features/artifacts/core/kind/kind.ts';
-import { scalingPolicyKind } from '../../features/micro-clouds/core/kinds/scaling-policy/kind.ts';
-import { topologyKind } from '../../features/micro-clouds/core/kinds/topology/kind.ts';
-import { queueKind } from '../../features/tasks/core/kinds/queue/kind.ts';
-import { taskKind } from '../../features/tasks/core/kinds/task/kind.ts';
+import { FEATURE_KINDS } from '../../features/kinds.ts';
 import { withoutDefaults } from '../model/compatibility.ts';
 import { cleanupKind } from './cleanup/kind.ts';
 import { configKind } from './config/kind.ts';
@@ -23,17 +18,12 @@ import { userKind } from './user/kind.ts';
 export const KINDS: readonly ResourceKind[] = [
   namespaceKind,
   cleanupKind,
-  queueKind,
-  topologyKind,
   userKind,
   roleKind,
   roleBindingKind,
-  scalingPolicyKind,
-  alertKind,
   configKind,
   secretKind,
-  artifactKind,
-  taskKind,
+  ...FEATURE_KINDS,
   serviceKind,
 ];
 

@@ -5,10 +5,12 @@
  * In addition, amounts compare as amounts: `memory>=2GB`. `KEY:VALUE` is how edgeIO and c12s write
  * it: an amount is a minimum there, and a text has to be equal.
  */
+
 import { must } from '../base/assert.ts';
-import { parseBytes, roundBytes } from '../base/quantity.ts';
+import { formatBytes, parseBytes, roundBytes } from '../base/quantity.ts';
 import { ok, type Result, refused } from '../base/result.ts';
 import type { Labels } from './labels.ts';
+import type { Summary } from './messages/summary.ts';
 
 interface LabelValue {
   readonly text: string;
@@ -154,4 +156,18 @@ function describeValue({ amount, hasUnit, text }: LabelValue): string {
 /** For labels that many selectors are compared with: to parse them takes longer than that. */
 export function parseLabels(labels: Labels): ParsedLabels {
   return new Map(Object.entries(labels).map(([key, text]) => [key, readValue(text)]));
+}
+
+/**
+ * The labels of a node and what it has. Amounts are not in the labels of summaries: they differ
+ * between all nodes, so a cluster could not merge them.
+ */
+export function labelsOfNode({ groups, total }: Summary): Labels {
+  return {
+    arch: groups[0]?.architecture ?? '',
+    cores: String(total.cpuMilli / 1000),
+    memory: formatBytes(total.memoryBytes),
+    disk: formatBytes(total.diskBytes),
+    ...groups[0]?.labels,
+  };
 }

@@ -2,6 +2,7 @@
 
 import { ClusterGossip } from '../../features/micro-clouds/core/orchestrator/cluster-gossip.ts';
 import type { ScalingStatus } from '../../features/micro-clouds/core/orchestrator/scaling-watch.ts';
+import type { FeatureEffect } from '../../features/orchestrator.ts';
 import { ParentReports } from '../../features/tasks/core/parent-reports.ts';
 import { PublishedPorts } from '../../services/connections/core/published-ports.ts';
 import { UserContext } from '../../services/self-organising/core/user-context.ts';
@@ -139,6 +140,10 @@ export class OrchestratorContext {
 
   emit(effect: OrchestratorEffect): void {
     this.#effects.push(effect);
+  }
+
+  emitForFeature(effect: FeatureEffect): void {
+    this.emit({ type: 'featureEffect', effect });
   }
 
   takeEffects(): readonly OrchestratorEffect[] {

@@ -2,8 +2,8 @@
 
 import type { Sender } from '../../features/audit/core/schema.ts';
 import type { Formation } from '../../features/micro-clouds/core/formation.ts';
+import type { FeatureEffect, FeatureInput } from '../../features/orchestrator.ts';
 import type { NextStart } from '../../features/tasks/core/orchestrator/task-schedules.ts';
-import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
 import type { Random } from '../base/prng.ts';
 import type { Leadership } from '../model/messages/leadership.ts';
 import type { DesiredMessage, DownMessage, UpMessage } from '../model/messages/messages.ts';
@@ -52,19 +52,9 @@ export type OrchestratorInput =
   | { readonly type: 'peersConnected'; readonly peers: readonly string[] }
   /** The published ports that this replica could not open. */
   | { readonly type: 'portsClosed'; readonly ports: readonly PortFailure[] }
-  /** Answers the `callWebhook` with the same changes. `problem`: null if it has accepted them. */
-  | {
-      readonly type: 'webhookAnswered';
-      readonly alert: string;
-      readonly upTo: number;
-      readonly problem: string | null;
-    }
+  | FeatureInput
   /** Answers `askPolicyModule`, once for each question. */
   | { readonly type: 'policyModuleAnswered'; readonly answer: PolicyAnswer }
-  /** Answers `fetchOutputs`. The report has failed if the files cannot be stored. */
-  | { readonly type: 'outputsFetched'; readonly child: string; readonly report: TaskReport }
-  /** The names of the replicas that vote now. Their desired roles are in the state. */
-  | { readonly type: 'votersChanged'; readonly voters: readonly string[] }
   /** What the node of this replica has heard by gossip. */
   | { readonly type: 'gossipHeard'; readonly verdict: Verdict }
   | { readonly type: 'uplinkOpened'; readonly session: string }
@@ -97,17 +87,8 @@ export type OrchestratorEffect =
       readonly kind: 'service' | 'instance' | 'child' | 'resource' | 'run';
       readonly name: string;
     }
-  /** `to`: the sealed address. `upTo`: the last change of the alert that the message contains. */
-  | {
-      readonly type: 'callWebhook';
-      readonly alert: string;
-      readonly upTo: number;
-      readonly to: string;
-      readonly body: string;
-    }
+  | { readonly type: 'featureEffect'; readonly effect: FeatureEffect }
   | { readonly type: 'askPolicyModule'; readonly question: PolicyQuestion }
-  /** A task has output files. Its result counts when a majority of the voters has them on disk. */
-  | { readonly type: 'fetchOutputs'; readonly child: string; readonly report: TaskReport }
   /** In gossip, the node of this replica says whether another member is alive. */
   | { readonly type: 'vouch'; readonly member: string; readonly isAlive: boolean }
   | { readonly type: 'happened'; readonly event: EventView };

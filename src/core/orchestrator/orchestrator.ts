@@ -8,7 +8,7 @@
  *   apply.ts             changes the state once the entry is committed
  *   change-feed.ts       tells all parts which services have to be reconciled
  *   reconcile-queue.ts   compares their desired state with what children report
- *   decision-rounds.ts   proposes the decisions, which are entries of the log too
+ *   service-decider.ts   proposes the decisions, which are entries of the log too
  *   child-sessions.ts    sends committed decisions to the children, and takes in their reports
  *
  * Effects are in order. A `sendToChild` with new desired state follows the commit that made it, and
@@ -25,12 +25,10 @@
  *  I6. A replica never sends a child a desired state older than the child already has.
  */
 
-import { AlertRounds } from '../../features/alerts/core/alert-rounds.ts';
-import { FormationRounds } from '../../features/micro-clouds/core/orchestrator/formation-rounds.ts';
 import { PoolIndex } from '../../features/micro-clouds/core/orchestrator/pool-index.ts';
-import { TaskRounds } from '../../features/tasks/core/orchestrator/task-rounds.ts';
-import { DecisionRounds } from '../../services/reconcile/core/decision-rounds.ts';
+import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
 import { ReconcileQueue } from '../../services/reconcile/core/reconcile-queue.ts';
+import { ServiceDecider } from '../../services/reconcile/core/service-decider.ts';
 import { ModulePlacer } from '../../services/scheduling/core/module-placer.ts';
 import {
   type RebalanceSurvey,
@@ -40,7 +38,7 @@ import { Placer } from '../../services/scheduling/core/placer.ts';
 import { serviceDirectory } from '../../services/self-organising/core/service-directory.ts';
 import { SiblingGrids } from '../../services/self-organising/core/sibling-grids.ts';
 import { serviceUsersView } from '../../services/self-organising/core/user-views.ts';
-import { VolumeRounds } from '../../services/volumes/core/volume-rounds.ts';
+import { VolumeDecider } from '../../services/volumes/core/volume-decider.ts';
 import type { Leadership } from '../model/messages/leadership.ts';
 import type { DesiredMessage } from '../model/messages/messages.ts';
 import type { PeerReport } from '../model/messages/peer-report.ts';
@@ -50,23 +48,26 @@ import type { RebalanceRequest } from '../model/views/rebalance.ts';
 import type { EventView, RefusalView } from '../model/views/views.ts';
 import { digestOfEntries } from './access/access-sender.ts';
 import { ChildSessions } from './children/child-sessions.ts';
-import { CleanupRounds } from './children/cleanup-rounds.ts';
+import { CleanupDecider } from './children/cleanup-decider.ts';
 import { OrchestratorContext } from './context.ts';
-import { takeContextInput } from './context-inputs.ts';
 import type { OrchestratorEffect, OrchestratorInit, OrchestratorInput } from './contract.ts';
+import type { FeatureController } from './feature.ts';
 import type { LeadershipRole } from './leadership/leadership-role.ts';
 import { OnDemandRole } from './leadership/on-demand-role.ts';
 import { ProposalTracker } from './leadership/proposal-tracker.ts';
 import { StandingRole } from './leadership/standing-role.ts';
 import { ClusterStatus } from './parent/cluster-status.ts';
 import { ParentSession } from './parent/parent-session.ts';
-import type { Rounds } from './rounds.ts';
+import { Rounds } from './rounds.ts';
 import { apply } from './state/apply.ts';
+import type { AppliedChanges } from './state/changes.ts';
 import { decodeCommand } from './state/commands.ts';
-import { type ChangeReaders, publishChanges, publishEvents } from './state/publish-changes.ts';
 import { Snapshots } from './state/snapshots.ts';
 import type { OrchestratorState } from './state/state.ts';
 import type { ViewContext } from './views/views.ts';
+
+/** Applying and sending a decision takes as long as looking at this many records. */
+const RECORDS_PER_DECISION = 8;
 
 export class Orchestrator {
   readonly pool: PoolIndex;
@@ -74,10 +75,9 @@ export class Orchestrator {
   readonly #placer: Placer;
   readonly #queue: ReconcileQueue;
   readonly #proposals: ProposalTracker;
-  readonly #rounds: DecisionRounds;
-  readonly #formationRounds: FormationRounds;
-  readonly #alertRounds: AlertRounds;
-  readonly #taskRounds: TaskRounds;
+  readonly #services: ServiceDecider;
+  readonly #serviceRounds: Rounds;
+  readonly #features: readonly FeatureController[];
   readonly #allRounds: readonly Rounds[];
   readonly #parent: ParentSession;
   readonly #parentReport: ClusterStatus;
@@ -85,7 +85,6 @@ export class Orchestrator {
   readonly #role: LeadershipRole;
   readonly #children: ChildSessions;
   readonly #siblings: SiblingGrids;
-  readonly #readers: ChangeReaders;
   /** The log has been read, so its next entries are new. */
   #isReady = false;
   #isInformed = false;
@@ -101,27 +100,26 @@ export class Orchestrator {
     this.#placer.subscribeTo(context.feed);
     this.#queue = new ReconcileQueue(context, this.#placer);
     this.#proposals = new ProposalTracker(context);
-    this.#rounds = new DecisionRounds(context, this.#queue, this.#proposals);
-    this.#formationRounds = new FormationRounds(context, this.#proposals);
-    this.#alertRounds = new AlertRounds(context, this.#proposals);
-    this.#taskRounds = new TaskRounds(context, this.#proposals);
+    this.#services = new ServiceDecider(context, this.#queue);
+    this.#serviceRounds = new Rounds(this.#services, this.#proposals);
+    this.#features = ORCHESTRATOR_FEATURES.map((feature) => feature.createController(context));
     const self = context.self ?? null;
     this.#parent = new ParentSession({ software: init.software, self, isOnDemand });
+    const deciders = [
+      ...this.#features,
+      new CleanupDecider(context, this.#parent),
+      new VolumeDecider(context),
+    ];
     this.#allRounds = [
-      ...[this.#rounds, this.#formationRounds, this.#alertRounds, this.#taskRounds],
-      new CleanupRounds(context, this.#proposals, this.#parent),
-      new VolumeRounds(context, this.#proposals),
+      this.#serviceRounds,
+      ...deciders.map((decider) => new Rounds(decider, this.#proposals)),
     ];
     this.#parentReport = new ClusterStatus(context);
     this.#snapshots = new Snapshots(context);
     const parts = { context, parent: this.#parent, queue: this.#queue, rounds: this.#allRounds };
     this.#role = isOnDemand ? new OnDemandRole(parts) : new StandingRole(context);
-    this.#children = new ChildSessions(context, this.#role, this.#taskRounds.sessions);
+    this.#children = new ChildSessions(context, this.#role, this.#features);
     this.#siblings = new SiblingGrids(context);
-    this.#readers = {
-      ...{ context, children: this.#children, role: this.#role, tasks: this.#taskRounds.sessions },
-      resourceRounds: [this.#formationRounds, this.#alertRounds],
-    };
     this.pool = new PoolIndex(context);
   }
 
@@ -175,8 +173,17 @@ export class Orchestrator {
 
   /** On demand: what this replica reports to the others. */
   peerReport(nowMs: number): PeerReport {
-    const report = this.#alertRounds.complete(this.#context.observations.peerReport(nowMs));
-    return { ...report, tasks: this.#taskRounds.sessions.resultsForPeers };
+    const { observations, readings, uses } = this.#context;
+    const observed = observations.peerReport(nowMs);
+    const children = observed.children.map((child) => ({
+      ...child,
+      use: uses.of(child.name)?.latest(this.#context.nowMs) ?? undefined,
+      readings: readings.reportOf(child.name, this.#context.nowMs),
+    }));
+    return this.#features.reduce<PeerReport>(
+      (report, feature) => feature.completePeerReport?.(report) ?? report,
+      { ...observed, children },
+    );
   }
 
   /** On demand: the replica that has the session with this child, if it is another one. */
@@ -230,7 +237,7 @@ export class Orchestrator {
     this.#context.beginStep(nowMs);
     this.#take(input);
     this.#children.sendDue();
-    if (this.leads) for (const rounds of this.#allRounds) rounds.decide();
+    if (this.leads) for (const rounds of this.#allRounds) rounds.decide(nowMs);
     else this.#role.requestLeadIfNeeded?.();
     const report = this.#parent.report(() => this.#statusForParent(), nowMs);
     if (report) this.#context.emit({ type: 'sendToParent', message: report });
@@ -266,22 +273,13 @@ export class Orchestrator {
         return;
       case 'peerReported':
         this.#role.peerReported?.(input.peer, input.report);
-        this.#taskRounds.sessions.peerReported(input.report.tasks ?? []);
+        for (const feature of this.#features) feature.peerReported?.(input.report);
         return;
       case 'peersConnected':
         this.#role.peersConnected?.(new Set(input.peers));
         return;
-      case 'webhookAnswered':
-        this.#alertRounds.webhooks.answered(input);
-        return;
       case 'policyModuleAnswered':
         this.#placer.module?.scores.answered(input.answer);
-        return;
-      case 'outputsFetched':
-        this.#taskRounds.sessions.outputsFetched(input.child, input.report);
-        return;
-      case 'votersChanged':
-        this.#formationRounds.votersChanged(input.voters);
         return;
       case 'uplinkOpened':
         this.#uplinkOpened(input.session);
@@ -297,8 +295,23 @@ export class Orchestrator {
         this.#context.noteLateness(input.lateMs ?? 0);
         this.#timePassed();
         return;
+      case 'workContinued':
+        this.#context.readings.continueRound();
+        return;
+      case 'restartExpected':
+        this.#context.observations.restartExpected(input.child, this.#context.nowMs);
+        return;
+      case 'operatorActed':
+        this.#context.addEvent(input.event);
+        return;
+      case 'portsClosed':
+        this.#context.published.closedHere(input.ports);
+        return;
+      case 'gossipHeard':
+        this.#context.gossip.heard(input.verdict);
+        return;
       default:
-        takeContextInput(this.#context, input);
+        for (const feature of this.#features) feature.inputReceived?.(input);
     }
   }
 
@@ -311,18 +324,47 @@ export class Orchestrator {
 
   #entryCommitted(index: number, data: string, proposal: number | undefined): void {
     this.#snapshots.finish();
-    const logged = this.#rounds.commandOf(proposal) ?? decodeCommand(data);
+    const logged = this.#serviceRounds.entryOf(proposal) ?? decodeCommand(data);
     const changes = apply(this.state, logged);
     if (proposal !== undefined) {
       for (const rounds of this.#allRounds) rounds.committed(proposal);
       this.#proposals.committed(proposal, changes.answer);
     }
-    publishEvents(this.#context, changes, logged, this.#isReady);
-    publishChanges(this.#readers, changes);
+    // Replayed entries publish no events, except for a manual recovery, which happened offline.
+    if (this.#isReady) for (const event of changes.events) this.#context.addEvent(event);
+    else if (logged.command.type === 'recovered')
+      this.#context.addOnce(changes.events, logged.atMs);
+    this.#publish(changes);
     this.#snapshots.entryApplied(index, data);
     // The digest in the hello did not contain this entry, so a revocation could get lost.
     if (logged.command.type === 'parentAccess' && this.#parent.hasReplaced(logged.command.session))
       this.#context.emit({ type: 'restartUplink', reason: 'users have changed since the hello' });
+  }
+
+  /** Notifies each part of the orchestrator about the changes that concern it. */
+  #publish(changes: AppliedChanges): void {
+    const context = this.#context;
+    const children = this.#children;
+    const { budget, feed } = context;
+    budget.spend(RECORDS_PER_DECISION * changes.changedInstances.size);
+    for (const id of changes.removedInstances) {
+      context.observations.forgetInstance(id);
+      feed.instanceRemoved(id);
+    }
+    for (const key of changes.removedServices) feed.serviceRemoved(key);
+    for (const feature of this.#features) feature.entryApplied?.(changes);
+    for (const name of changes.changedResources)
+      context.emit({ type: 'changed', kind: 'resource', name });
+    for (const key of changes.changedServices) feed.serviceChanged(key);
+    for (const id of changes.changedInstances) feed.instanceChanged(id);
+    for (const child of changes.reassignedChildren) children.desiredChanged(child);
+    if (changes.hasNewNodeContents) children.contents.changed();
+    if (changes.capacityFreed) feed.capacityFreed();
+    if (changes.groupChanged) children.groupChanged();
+    for (const child of changes.changedChildren) {
+      this.#role.childChanged?.(child);
+      feed.childChanged(child);
+    }
   }
 
   #leadershipChanged(leadership: Leadership): void {
@@ -332,11 +374,12 @@ export class Orchestrator {
     this.#isInformed ||= leadership.leader !== null || leadership.leads;
     this.#hasFollowed ||= before.leader !== null && !before.leads;
     for (const rounds of this.#allRounds) rounds.resume();
+    for (const feature of this.#features) feature.leadershipChanged?.();
     if (before.leads && !leadership.leads) this.#proposals.leadLost();
     this.#parent.leadershipChanged(leadership, nowMs);
     this.#role.leadershipChanged(before);
     if (before.leads || !leadership.leads) return;
-    this.#rounds.leadTaken(this.#hasFollowed);
+    this.#services.leadTaken(this.#hasFollowed);
     this.#proposals.proposeFounding();
     this.#context.reconcileAll();
     this.#proposals.proposeFromParent(this.#parent);
@@ -356,11 +399,11 @@ export class Orchestrator {
   #desiredReceived(message: DesiredMessage): void {
     const problem = this.#parent.received(message);
     this.#context.isParentConnected = problem === null;
-    if (problem === null) this.#context.diskQuotas.ofParent.change(message.diskQuotas ?? []);
-    if (message.siblings && problem === null) this.#siblings.received(message.siblings);
-    if (message.formation && problem === null)
-      this.#formationRounds.formationReceived(message.formation);
-    if (problem !== null) this.#context.emit({ type: 'restartUplink', reason: problem });
+    if (problem === null) {
+      this.#context.diskQuotas.ofParent.change(message.diskQuotas ?? []);
+      if (message.siblings) this.#siblings.received(message.siblings);
+      for (const feature of this.#features) feature.desiredReceived?.(message);
+    } else this.#context.emit({ type: 'restartUplink', reason: problem });
     if (this.leads) this.#proposals.proposeFromParent(this.#parent);
   }
 
@@ -370,7 +413,7 @@ export class Orchestrator {
     if (!this.#role.isObserving) return;
     this.#role.refreshChildrenOfPeers?.();
     this.#placer.timePassed(nowMs);
-    for (const rounds of this.#allRounds) if (rounds !== this.#formationRounds) rounds.resume();
+    for (const rounds of this.#allRounds) rounds.resume();
     this.#children.timePassed();
     this.#siblings.timePassed();
     this.#context.readings.timePassed(nowMs);
@@ -378,7 +421,7 @@ export class Orchestrator {
     if (this.#parent.isOpen && this.#context.protocol.hasChanged)
       this.#context.emit({ type: 'restartUplink', reason: 'the protocol version has changed' });
     this.#queue.timePassed(nowMs);
-    this.#formationRounds.timePassed();
+    for (const feature of this.#features) feature.timePassed?.();
     if (!this.#context.areChildrenKnown || this.#queue.isAnyWaiting)
       this.#parentReport.touchAll(state);
   }

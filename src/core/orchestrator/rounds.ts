@@ -1,13 +1,66 @@
 /**
- * Decisions of the leader, proposed one round at a time (I1). Each kind of decision has its own
- * rounds.
+ * The leader proposes its decisions in rounds. Each topic, such as services or tasks, has a
+ * `Decider`, and `Rounds` keeps one round of that topic in flight (I1).
  */
-export interface Rounds {
-  /** Whether the next round would decide anything. */
+import type { ProposalTracker } from './leadership/proposal-tracker.ts';
+import type { Command, LoggedCommand } from './state/commands.ts';
+
+export interface Decider {
+  /** Whether `decide` would return a command. On demand, the replica then asks to lead. */
   readonly isAnyDue: boolean;
-  decide(): void;
-  committed(proposal: number): void;
-  /** The log has dropped a round. Until `resume`, it would drop the next one too. */
-  dropped(proposal: number): void;
-  resume(): void;
+  /** Returns the next round, or null. Called on the leader, while no round is in flight. */
+  decide(): Command | null;
+  /** Called on every replica twice a second, and whenever the leadership changes. */
+  recheck?(): void;
+  roundCommitted?(): void;
+  /** The log has dropped the round, so its decisions have to be made again. */
+  roundDropped?(): void;
+}
+
+export class Rounds {
+  readonly #decider: Decider;
+  readonly #proposals: Pick<ProposalTracker, 'propose'>;
+  #inFlight: { readonly proposal: number; readonly logged: LoggedCommand } | null = null;
+  /** After dropping a round, the log would also drop the next one, so wait for `resume`. */
+  #isPaused = false;
+
+  constructor(decider: Decider, proposals: Pick<ProposalTracker, 'propose'>) {
+    this.#decider = decider;
+    this.#proposals = proposals;
+  }
+
+  get isAnyDue(): boolean {
+    return this.#decider.isAnyDue;
+  }
+
+  decide(nowMs: number): void {
+    if (this.#inFlight !== null || this.#isPaused) return;
+    const command = this.#decider.decide();
+    if (command === null) return;
+    const proposal = this.#proposals.propose(command);
+    this.#inFlight = { proposal, logged: { atMs: nowMs, command } };
+  }
+
+  /** Returns the entry of the round in flight, which spares its proposer the slow decoding. */
+  entryOf(proposal: number | undefined): LoggedCommand | null {
+    return this.#inFlight?.proposal === proposal ? (this.#inFlight?.logged ?? null) : null;
+  }
+
+  committed(proposal: number): void {
+    if (proposal !== this.#inFlight?.proposal) return;
+    this.#inFlight = null;
+    this.#decider.roundCommitted?.();
+  }
+
+  dropped(proposal: number): void {
+    if (proposal !== this.#inFlight?.proposal) return;
+    this.#inFlight = null;
+    this.#isPaused = true;
+    this.#decider.roundDropped?.();
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#decider.recheck?.();
+  }
 }

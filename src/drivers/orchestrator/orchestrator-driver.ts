@@ -18,7 +18,6 @@ import type { OrchestratorEffect, OrchestratorInput } from '../../core/orchestra
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { NewEvent } from '../../core/orchestrator/state/changes.ts';
 import type { Verdict } from '../../core/swim/contract.ts';
-import type { WebhookCaller } from '../../features/alerts/node/webhook-caller.ts';
 import type { Sender } from '../../features/audit/core/schema.ts';
 import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -28,6 +27,7 @@ import type { PolicyModule } from '../../ports/policy-module.ts';
 import type { Downlink } from '../../ports/uplink.ts';
 import { closeAll } from '../close-all.ts';
 import { ParentLink, type ParentLinkComponents } from '../parent-link.ts';
+import type { EffectHandler } from './effect-handler.ts';
 import { StepPacer } from './step-pacer.ts';
 
 export interface OrchestratorDriverComponents {
@@ -50,8 +50,7 @@ export interface OrchestratorDriverComponents {
      */
     reportToLeader(options: { readonly whileQuiesced: boolean }): void;
   };
-  /** Missing in simulations without alerts. */
-  readonly webhooks?: Pick<WebhookCaller, 'call' | 'close'>;
+  readonly effectHandlers?: readonly EffectHandler[];
   /** Needed if the core `hasPolicyModule`. */
   readonly policyModule?: PolicyModule | null | undefined;
   /** In a formed cluster: the core vouches for a member whose gossip does not arrive (ADR 0026). */
@@ -249,9 +248,9 @@ export class OrchestratorDriver {
     this.#cancelTick?.();
     this.#cancelReport?.();
     this.#pacer.close();
-    const { downlink, log, webhooks } = this.#components;
+    const { downlink, effectHandlers = [], log } = this.#components;
     await closeAll([
-      () => webhooks?.close(),
+      ...effectHandlers.map((handler) => () => handler.close()),
       () => this.#parentLink?.close(),
       () => downlink.close(),
       // An update of the links may have opened it again.
@@ -330,16 +329,16 @@ export class OrchestratorDriver {
         case 'reportToLeader':
           this.#reportSoon();
           break;
-        case 'callWebhook':
-          void this.#components.webhooks?.call(effect).then((answer) => this.#take(answer));
+        case 'featureEffect':
+          if (effect.effect.type === 'fetchOutputs')
+            this.#components.onOutputs?.(effect.effect.child, effect.effect.report);
+          for (const handler of this.#components.effectHandlers ?? [])
+            handler.carryOut(effect.effect, (input) => this.#take(input));
           break;
         case 'askPolicyModule':
           void this.#components.policyModule
             ?.ask(effect.question)
             .then((answer) => this.#take({ type: 'policyModuleAnswered', answer }));
-          break;
-        case 'fetchOutputs':
-          this.#components.onOutputs?.(effect.child, effect.report);
           break;
         case 'vouch':
           this.#components.onVouched?.(effect.member, effect.isAlive);

@@ -3,6 +3,7 @@
  * durable; the links with children; and the driver, which connects them. An orchestrator with one
  * replica is the ordinary case (ADR 0012).
  */
+
 import { randomBytes } from 'node:crypto';
 import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
 import { EventFile } from '../../adapters/file-store/event-file.ts';
@@ -21,7 +22,7 @@ import { CombinedDownlink } from '../../drivers/orchestrator/combined-downlink.t
 import { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { SealingDownlink } from '../../drivers/secrets/sealing-downlink.ts';
 import { sha256 } from '../../drivers/sha256.ts';
-import { WebhookCaller } from '../../features/alerts/node/webhook-caller.ts';
+import { EFFECT_HANDLERS } from '../../features/effects.ts';
 import type { Formation } from '../../features/micro-clouds/core/formation.ts';
 import { nextStart } from '../../features/tasks/node/cron/next-start.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -98,12 +99,9 @@ export async function createReplica(
           return sealer.createSeal(publicKey, record?.publicKeyFingerprint);
         },
       }),
-      webhooks: new WebhookCaller({
-        clock,
-        openWebhook: async () =>
-          (await import('../../features/alerts/node/http-webhook.ts')).webhook,
-        cipher: () => components.identity.cipher,
-      }),
+      effectHandlers: EFFECT_HANDLERS.map((create) =>
+        create({ clock, cipher: () => components.identity.cipher }),
+      ),
       parent: null, // parent-connection.ts adds it
       onStreamRequest: (id) => events.emit('streamRequested', id),
       onLeadershipChanged: () => events.emit('groupChanged'),

@@ -4,7 +4,6 @@
  * clear error, and loses nothing that it has accepted.
  */
 
-import { alertLimits } from '../../../features/alerts/core/limits.ts';
 import { artifactLimits } from '../../../features/artifacts/core/limits.ts';
 import { debugLimits } from '../../../features/debug/core/limits.ts';
 import { formationLimits } from '../../../features/micro-clouds/core/limits.ts';
@@ -128,7 +127,6 @@ export const limits = {
   ...artifactLimits,
   ...diskLimits,
   ...upgradeLimits,
-  ...alertLimits,
   ...connectionLimits,
   ...configLimits,
   /** Secrets of one service. Protects the messages to nodes. */

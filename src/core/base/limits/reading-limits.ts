@@ -7,4 +7,11 @@ export const readingLimits = {
    * takes 14 kB for a day. The others have only their present use, in `/metrics`.
    */
   readingHistories: 1_000,
+  /**
+   * How long the use of CPU, memory and disk is remembered. Protects the memory of the leader: 30
+   * days take 130 kB for each node.
+   */
+  retentionMs: 30 * 86_400_000,
+  /** The longest time in a cleanup policy. Protects users from typing errors. */
+  cleanupMs: 365 * 86_400_000,
 } as const;

@@ -40,8 +40,8 @@ const childReportSchema = z.strictObject({
   /** Of a node: its last reading. */
   use: z.optional(nodeUseSchema),
   readings: z.optional(childReadingsSchema),
-  /** The alerts that should fire for it because of its readings, with the amounts in percent. */
-  alerts: z.optional(z.record(nameSchema, z.nullable(z.number()))),
+  /** What features add, by their names. Each feature validates its own entry. */
+  features: z.optional(z.record(z.string(), z.unknown())),
 });
 
 export const peerReportSchema = tolerant(

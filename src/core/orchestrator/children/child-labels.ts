@@ -1,9 +1,9 @@
 /** Which children of an orchestrator may have nodes that a selector selects. */
 
-import { labelsOfNode } from '../../../features/micro-clouds/core/pool.ts';
 import { isTrustedLabel } from '../../model/labels.ts';
 import { type Summary, type SummaryGroup, UNCLEAR } from '../../model/messages/summary.ts';
 import {
+  labelsOfNode,
   matches,
   matchesParsed,
   type ParsedLabels,

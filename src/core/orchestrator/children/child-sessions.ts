@@ -10,7 +10,6 @@ import {
   formationFor,
   formationVersion,
 } from '../../../features/micro-clouds/core/orchestrator/child-formations.ts';
-import type { TaskSessions } from '../../../features/tasks/core/orchestrator/task-sessions.ts';
 import { noticeRestoredFirewall } from '../../../services/connections/core/firewall-events.ts';
 import { scopeOfInstance } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
@@ -18,6 +17,7 @@ import type { DesiredMessage, Hello, Report, UpMessage } from '../../model/messa
 import { isSameExceptLoad } from '../../model/messages/summary.ts';
 import { AccessSender } from '../access/access-sender.ts';
 import type { OrchestratorContext } from '../context.ts';
+import type { FeatureController } from '../feature.ts';
 import type { LeadershipRole } from '../leadership/leadership-role.ts';
 import type { ChildState } from '../state/records.ts';
 import { isAhead, isKnownVersion } from '../state/version-stamps.ts';
@@ -40,7 +40,7 @@ import { findOutage, OUTAGE_GRACE_MS, OUTAGE_NODES_MIN } from './outages.ts';
 export class ChildSessions {
   readonly #context: OrchestratorContext;
   readonly #role: LeadershipRole;
-  readonly #tasks: TaskSessions;
+  readonly #features: readonly FeatureController[];
   readonly contents: NodeContentsSender;
   readonly #access: AccessSender;
   readonly #hellos: HelloParts;
@@ -51,10 +51,14 @@ export class ChildSessions {
   /** The interval of the heartbeats, except where services need a shorter one. */
   #heartbeatMs = HEARTBEAT_MS;
 
-  constructor(context: OrchestratorContext, role: LeadershipRole, tasks: TaskSessions) {
+  constructor(
+    context: OrchestratorContext,
+    role: LeadershipRole,
+    features: readonly FeatureController[],
+  ) {
     this.#context = context;
     this.#role = role;
-    this.#tasks = tasks;
+    this.#features = features;
     this.contents = new NodeContentsSender(context);
     this.#access = new AccessSender(context);
     this.#hellos = new HelloParts((id) => context.state.instances.has(id));
@@ -114,7 +118,7 @@ export class ChildSessions {
     this.#access.helloReceived(name, link, hello.access);
     this.contents.send(name); // first, because a new cluster waits for the answer
     this.#sendDesired(name, hello.session, link.version, { isGreeting: true });
-    this.#tasks.helloReceived(name, hello.tasks ?? []);
+    for (const feature of this.#features) feature.helloReceived?.(name, hello);
     for (const instance of state.instancesOn(name)) {
       feed.serviceChanged(instance.service);
       feed.instanceChanged(instance.id);
@@ -145,7 +149,7 @@ export class ChildSessions {
     const hasNewVersion = link.version > version;
     if (hasNewVersion) this.#versionAcknowledged(name, version, link.version);
     if (report.formation) feed.childChanged(name);
-    if (report.tasks) this.#tasks.reported(name, report.tasks);
+    for (const feature of this.#features) feature.reportReceived?.(name, report);
     if (report.summary) {
       noticeFullDisk(this.#context, member, summary, report.summary);
       noticeRestoredFirewall(this.#context, member, summary, report.summary);

@@ -105,8 +105,7 @@ export class OnDemandRole implements LeadershipRole {
   }
 
   peerReported(peer: string, report: PeerReport): void {
-    const { feed, nowMs, observations, readings, state, uses } = this.#context;
-    uses.peerReported(report);
+    const { feed, nowMs, observations, readings, state } = this.#context;
     const isMember = (name: string): boolean => state.children.has(name);
     for (const child of report.children)
       if (isMember(child.name)) readings.reported(child.name, child, nowMs);

@@ -4,15 +4,8 @@
  * holds is skipped.
  */
 
-import { applyAlertStep } from '../../../features/alerts/core/alerts.ts';
 import { applyAudited } from '../../../features/audit/core/apply-audited.ts';
-import { applyFormationStep } from '../../../features/micro-clouds/core/orchestrator/apply-formations.ts';
-import { applyOwnFormation } from '../../../features/micro-clouds/core/orchestrator/apply-own-formation.ts';
-import {
-  startFollowers,
-  startScheduled,
-} from '../../../features/tasks/core/orchestrator/task-requests.ts';
-import { applyTaskStep } from '../../../features/tasks/core/steps.ts';
+import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
 import { passOrderOn } from '../../../services/live-migration/core/live-move-requests.ts';
 import { applyDecision } from '../../../services/reconcile/core/apply-decision.ts';
 import { replicasOf } from '../../../services/reconcile/core/places.ts';
@@ -26,13 +19,13 @@ import {
 } from '../../../services/reconcile/core/services.ts';
 import { clampReplicas } from '../../../services/self-organising/core/apply-users.ts';
 import { recordVolumes, takeKnownVolumes } from '../../../services/volumes/core/volume-ids.ts';
-import { must, unreachable } from '../../base/assert.ts';
+import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { SentAssignment } from '../../model/messages/messages.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import { changeOf, isSameProgram } from '../../model/spec/spec-change.ts';
-import { quotaLookup } from '../../quotas/namespace-use.ts';
 import { applyCleanupStep } from '../children/cleanup.ts';
+import type { CommandHandler, CommandHandlers } from '../feature.ts';
 import { applyRecovery, foundGroup } from './apply-replicas.ts';
 import { applyRequest } from './apply-request.ts';
 import { type AppliedChanges, Changes, type RequestAnswer } from './changes.ts';
@@ -40,6 +33,11 @@ import type { Command, LoggedCommand } from './commands.ts';
 import type { ServiceRecord } from './records.ts';
 import type { OrchestratorState } from './state.ts';
 import { stampVersions } from './version-stamps.ts';
+
+const FEATURE_HANDLERS: CommandHandlers<FeatureCommand> = Object.assign(
+  {},
+  ...ORCHESTRATOR_FEATURES.map(({ commands }) => commands),
+);
 
 export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand): AppliedChanges {
   const actor = command.type === 'request' ? command.actor : undefined;
@@ -89,23 +87,11 @@ function applyCommand(
       for (const decision of command.decisions) applyDecision(state, decision, decider, changes);
       return;
     }
-    case 'form':
-      for (const step of command.steps) applyFormationStep({ state, atMs, changes }, step);
-      return;
-    case 'tasks':
-      applyTaskSteps(state, command.steps, atMs, changes);
-      return;
-    case 'alert':
-      for (const step of command.steps) applyAlertStep(state, step, atMs, changes);
-      return;
     case 'cleanUp':
       for (const step of command.steps) applyCleanupStep({ state, atMs, changes }, step);
       return;
     case 'volumesReported':
       for (const reported of command.children) recordVolumes(state, reported, changes, atMs);
-      return;
-    case 'ownFormation':
-      applyOwnFormation({ atMs, changes, state }, command.formation);
       return;
     case 'parentContents':
       for (const id of command.unset) state.parentContents.delete(id);
@@ -122,22 +108,19 @@ function applyCommand(
       applyParentDesired(state, command, atMs, changes);
       return;
     default:
-      unreachable(command);
+      applyFeatureCommand(state, command, atMs, changes);
   }
 }
 
-function applyTaskSteps(
+function applyFeatureCommand(
   state: OrchestratorState,
-  steps: Extract<Command, { type: 'tasks' }>['steps'],
+  command: FeatureCommand,
   atMs: number,
   changes: Changes,
 ): void {
-  const quotas = quotaLookup(state);
-  const context = { queue: state.tasks, atMs, changes: changes.tasks, store: state, quotas };
-  for (const step of steps)
-    if (step.do === 'begin') startScheduled(state, step.task, changes, atMs);
-    else applyTaskStep(context, step);
-  startFollowers(state, changes, atMs);
+  // The table has the handler for exactly this type of command.
+  const handle = FEATURE_HANDLERS[command.type] as CommandHandler<FeatureCommand>;
+  handle(state, command, atMs, changes);
 }
 
 /** Decision records name the request that has led to them. */

@@ -3,10 +3,8 @@
  * the parent. Each entry contains the time of its proposal, because `apply` reads no clock.
  */
 
-import type { AlertStep } from '../../../features/alerts/core/alerts.ts';
 import type { AuditFacts } from '../../../features/audit/core/apply-audited.ts';
-import type { Formation } from '../../../features/micro-clouds/core/formation.ts';
-import type { FormationStep } from '../../../features/micro-clouds/core/orchestrator/formation-steps.ts';
+import type { FeatureCommand } from '../../../features/orchestrator.ts';
 import type { BeginTask, TaskStep } from '../../../features/tasks/core/steps.ts';
 import type { TaskWork } from '../../../features/tasks/core/task-messages.ts';
 import { must } from '../../base/assert.ts';
@@ -157,12 +155,7 @@ export type Command =
       /** The end of the chain of decision records, as the leader knew it (D4). */
       readonly tip?: ChainLink | undefined;
     }
-  /** Decisions about clusters that are formed from free nodes. */
-  | { readonly type: 'form'; readonly steps: readonly FormationStep[] }
-  /** Leases and results of tasks. */
-  | { readonly type: 'tasks'; readonly steps: readonly (TaskStep | BeginTask)[] }
-  /** Decisions about alerts. */
-  | { readonly type: 'alert'; readonly steps: readonly AlertStep[] }
+  | FeatureCommand
   /** What the policy of this orchestrator no longer keeps. */
   | { readonly type: 'cleanUp'; readonly steps: readonly CleanupStep[] }
   /** All volumes of each of these children. */
@@ -173,8 +166,6 @@ export type Command =
         readonly reports: readonly VolumeReport[];
       }[];
     }
-  /** What this cluster consists of, from the home of its nodes. */
-  | { readonly type: 'ownFormation'; readonly formation: Formation }
   /** What the parent wants its nodes here to have as files. */
   | ({ readonly type: 'parentContents' } & ContentsOrders)
   /** Users and role bindings from above. `session`: the session in which the parent sent them. */

@@ -14,13 +14,13 @@
  *  S6. Two instances never have the same volumes: a node has at most one of a service with volumes.
  */
 
-import type { AlertRecord } from '../../../features/alerts/core/alerts.ts';
 import { ObjectTable } from '../../../features/artifacts/core/object-table.ts';
 import { AuditTrail } from '../../../features/audit/core/audit-trail.ts';
 import {
   assertFormations,
   Formations,
 } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
+import { FEATURE_STATE } from '../../../features/state.ts';
 import { assertTasks, TaskQueue } from '../../../features/tasks/core/task-queue.ts';
 import { DecisionChain } from '../../../services/scheduling/core/decision-chain.ts';
 import { assertVolumes, VolumeTable } from '../../../services/volumes/core/volumes.ts';
@@ -44,6 +44,19 @@ import {
   type ServiceRecord,
 } from './records.ts';
 import type { StoredState } from './stored-state.ts';
+
+/** The part of the replicated state that belongs to one feature. */
+export interface StatePart {
+  toJSON(): unknown;
+  /** Replaces the contents with a result of `toJSON`. Undefined empties the part. */
+  restore(stored: unknown): void;
+  /** Checks the part's invariants, in simulations and tests. */
+  assert?(): void;
+}
+
+export type StatePartClass<Part extends StatePart = StatePart> = new (init: {
+  readonly hash: Hash;
+}) => Part;
 
 export class OrchestratorState {
   /**
@@ -78,8 +91,6 @@ export class OrchestratorState {
   readonly replicas = new Map<string, ReplicaRecord>();
   /** Answers to requests by idempotency key, oldest first. */
   readonly remembered = new Map<string, RememberedRequest['answer']>();
-  /** By name. Their specs are resources. */
-  readonly alerts = new Map<string, AlertRecord>();
   /** Clusters that were formed from free nodes. */
   readonly formations = new Formations();
   readonly tasks = new TaskQueue();
@@ -89,6 +100,7 @@ export class OrchestratorState {
   decisions: DecisionChain;
   readonly audit: AuditTrail;
   readonly hash: Hash;
+  readonly #parts = new Map<StatePartClass, StatePart>();
 
   // Indexes, which `restore` rebuilds.
   readonly #moving = new Set<InstanceRecord>();
@@ -102,6 +114,12 @@ export class OrchestratorState {
     this.hash = hash;
     this.decisions = new DecisionChain(hash);
     this.audit = new AuditTrail(hash);
+    for (const Part of Object.values(FEATURE_STATE)) this.#parts.set(Part, new Part({ hash }));
+  }
+
+  /** Returns the state of a feature. Its class must be listed in `src/features/state.ts`. */
+  part<Part extends StatePart>(partClass: StatePartClass<Part>): Part {
+    return must(this.#parts.get(partClass), 'a listed part of the state') as Part;
   }
 
   resource(kind: string, name: string): ResourceRecord | undefined {
@@ -272,7 +290,9 @@ export class OrchestratorState {
       parentContents: [...this.parentContents.values()],
       parentPublished: this.parentPublished,
       parentAccess: this.access.inherited,
-      alerts: [...this.alerts],
+      features: Object.fromEntries(
+        Object.entries(FEATURE_STATE).map(([name, Part]) => [name, this.part(Part)]),
+      ),
       instances: [...this.instances.values()],
       members: [...this.children.values()],
       tokens: [...this.tokens.values()],
@@ -328,7 +348,8 @@ export class OrchestratorState {
     for (const record of stored.resources ?? []) this.putResource(record);
     for (const contents of stored.parentContents ?? [])
       this.parentContents.set(contents.id, contents);
-    for (const [name, alert] of stored.alerts ?? []) this.alerts.set(name, alert);
+    for (const [name, Part] of Object.entries(FEATURE_STATE))
+      this.part(Part).restore(stored.features[name]);
     for (const member of stored.members) this.children.set(member.record.name, member);
     for (const token of stored.tokens) this.tokens.set(token.id, token);
     for (const replica of stored.replicas ?? []) this.replicas.set(replica.id, replica);
@@ -347,8 +368,8 @@ export class OrchestratorState {
   }
 
   #clear(): void {
-    const { alerts, children, instances, parentContents, replicas, services, tokens } = this;
-    const maps = [alerts, children, instances, parentContents, replicas, services, tokens];
+    const { children, instances, parentContents, replicas, services, tokens } = this;
+    const maps = [children, instances, parentContents, replicas, services, tokens];
     const indexes = [this.#byService, this.#byNameWithOwner, this.#successors, this.#byChild];
     for (const map of [...maps, ...indexes, this.remembered, this.#resources]) map.clear();
     this.#moving.clear();
@@ -371,6 +392,7 @@ function addTo<T>(index: Map<string, Set<T>>, key: string, one: T): void {
 export function assertState(state: OrchestratorState): void {
   assertFormations(state.formations);
   assertTasks(state.tasks);
+  for (const Part of Object.values(FEATURE_STATE)) state.part(Part).assert?.();
   assertVolumes(state);
   for (const instance of state.instances.values()) {
     const service = must(state.services.get(instance.service), `S1: service of ${instance.id}`);

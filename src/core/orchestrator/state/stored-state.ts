@@ -1,6 +1,5 @@
 /** The replicated state of an orchestrator as JSON, in snapshots. Older ones lack some fields. */
 
-import type { AlertRecord } from '../../../features/alerts/core/alerts.ts';
 import type { StoredObjects } from '../../../features/artifacts/core/object-table.ts';
 import type { StoredAudit } from '../../../features/audit/core/audit-trail.ts';
 import type { StoredFormations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
@@ -42,7 +41,8 @@ export interface StoredState {
   parentContents?: NodeContents[];
   parentPublished?: readonly PublishedPort[];
   parentAccess?: AccessEntry[];
-  alerts?: [string, AlertRecord][];
+  /** By the names in `src/features/state.ts`. */
+  features: Record<string, unknown>;
   instances: InstanceRecord[];
   members: ChildState[];
   tokens: TokenRecord[];

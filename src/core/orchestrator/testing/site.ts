@@ -1,5 +1,6 @@
 /** An orchestrator without log, links and time of its own, for tests of the core. */
 
+import type { FeatureEffect } from '../../../features/orchestrator.ts';
 import { assert, must } from '../../base/assert.ts';
 import { mergeSummaries, summaryOfNode } from '../../capacity/summaries.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
@@ -45,8 +46,7 @@ export class TestOrchestrator {
   readonly saidToParent: UpMessage[] = [];
   readonly saidToChildren: DesiredMessage[] = [];
   readonly vouches: Extract<OrchestratorEffect, { type: 'vouch' }>[] = [];
-  readonly outputFetches: Extract<OrchestratorEffect, { type: 'fetchOutputs' }>[] = [];
-  readonly webhookCalls: Extract<OrchestratorEffect, { type: 'callWebhook' }>[] = [];
+  readonly featureEffects: FeatureEffect[] = [];
   /** The open question for the policy module. */
   question: PolicyQuestion | null = null;
   snapshot = '';
@@ -97,8 +97,7 @@ export class TestOrchestrator {
       });
     }
     if (effect.type === 'answer') this.answers.push(effect.answer);
-    if (effect.type === 'fetchOutputs') this.outputFetches.push(effect);
-    if (effect.type === 'callWebhook') this.webhookCalls.push(effect);
+    if (effect.type === 'featureEffect') this.featureEffects.push(effect.effect);
     if (effect.type === 'askPolicyModule') {
       assert(this.question === null, 'PM1: one question is open');
       this.question = effect.question;

@@ -2,18 +2,34 @@
  * Tells the webhook of each alert what has changed, at least once and in order. One call for each
  * alert is under way at a time. If it fails, it is repeated after a growing pause.
  */
+
 import { backOffMs } from '../../../core/base/back-off.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
-import type { OrchestratorInput } from '../../../core/orchestrator/contract.ts';
-import type { AlertChange, AlertRecord, AlertStep } from './alerts.ts';
+import { type AlertChange, type AlertRecord, type AlertStep, AlertTable } from './alerts.ts';
 import { describeCondition, describeNodes, writtenAlert } from './condition.ts';
+import { alertLimits } from './limits.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
 const PAUSE_MS = 5_000;
 const PAUSE_MAX_MS = 600_000;
 /** On demand: after this time, another replica than the one that led then makes the call. */
 const OTHERS_WAIT_MS = 60_000;
+
+export interface WebhookCall {
+  readonly type: 'callWebhook';
+  readonly alert: string;
+  /** The number of the last change that the body contains. */
+  readonly upTo: number;
+  /** The sealed URL. */
+  readonly to: string;
+  readonly body: string;
+}
+
+export interface WebhookResult extends Pick<WebhookCall, 'alert' | 'upTo'> {
+  readonly type: 'webhookAnswered';
+  /** Null if the receiver has accepted the changes. */
+  readonly problem: string | null;
+}
 
 /** The calls of this replica for one alert. */
 interface CallState {
@@ -40,11 +56,13 @@ export class AlertWebhooks {
 
   /** What the webhooks have accepted, and the log does not say yet. */
   deliveries(): readonly AlertStep[] {
-    return [...this.#context.state.alerts].flatMap(([alert, record]): AlertStep[] => {
-      const { deliveredUpTo: upTo } = this.#callsOf(record);
-      const [oldest] = record.undelivered;
-      return oldest && oldest.number <= upTo ? [{ do: 'deliver', alert, upTo }] : [];
-    });
+    return [...this.#context.state.part(AlertTable).records].flatMap(
+      ([alert, record]): AlertStep[] => {
+        const { deliveredUpTo: upTo } = this.#callsOf(record);
+        const [oldest] = record.undelivered;
+        return oldest && oldest.number <= upTo ? [{ do: 'deliver', alert, upTo }] : [];
+      },
+    );
   }
 
   callWhenDue(): void {
@@ -52,23 +70,25 @@ export class AlertWebhooks {
     for (const [name, alert] of this.#dueAlerts()) {
       const spec = state.resource('Alert', name)?.spec as StoredAlertSpec | undefined;
       const calls = this.#callsOf(alert);
-      const changes = undeliveredBy(alert, calls).slice(0, limits.webhookChanges);
+      const changes = undeliveredBy(alert, calls).slice(0, alertLimits.webhookChanges);
       const upTo = changes.at(-1)?.number;
       if (!spec?.webhook || upTo === undefined) continue;
       calls.isUnderWay = true;
       calls.sentUpTo = upTo;
       const body = JSON.stringify(messageOf(name, spec, changes, state.name));
-      this.#context.emit({ type: 'callWebhook', alert: name, upTo, to: spec.webhook.text, body });
+      this.#context.emitForFeature({
+        type: 'callWebhook',
+        alert: name,
+        upTo,
+        to: spec.webhook.text,
+        body,
+      });
     }
   }
 
-  answered({
-    alert: name,
-    problem,
-    upTo,
-  }: Extract<OrchestratorInput, { type: 'webhookAnswered' }>): void {
+  answered({ alert: name, problem, upTo }: WebhookResult): void {
     const { nowMs, state } = this.#context;
-    const alert = state.alerts.get(name);
+    const alert = state.part(AlertTable).records.get(name);
     if (!alert) return;
     const calls = this.#callsOf(alert);
     if (!calls.isUnderWay) return; // the alert was deleted and created again
@@ -90,7 +110,7 @@ export class AlertWebhooks {
 
   #dueAlerts(): (readonly [string, AlertRecord])[] {
     const { leadership, nowMs, state } = this.#context;
-    return [...state.alerts].filter(([, alert]) => {
+    return [...state.part(AlertTable).records].filter(([, alert]) => {
       const [oldest] = alert.undelivered;
       if (!oldest) return false;
       const calls = this.#callsOf(alert);

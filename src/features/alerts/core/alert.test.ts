@@ -1,8 +1,9 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { limits } from '../../../core/base/limits/limits.ts';
 import { validate } from '../../../core/model/validation.ts';
 import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
+import { AlertTable } from './alerts.ts';
 import { alertKind } from './kind.ts';
+import { alertLimits } from './limits.ts';
 import { type AlertSpec, type AlertView, alertSchema, alertSpecSchema } from './schema.ts';
 
 const MINUTE = 60_000;
@@ -13,6 +14,7 @@ const READABLE = {
 };
 
 let site: TestOrchestrator;
+const webhookCalls = () => site.featureEffects.filter((effect) => effect.type === 'callWebhook');
 beforeEach(() => {
   site = new TestOrchestrator();
   site.node('n1', { site: 'hq' });
@@ -100,7 +102,7 @@ describe('an alert', () => {
 
   test('fires for so many nodes at the most', () => {
     apply({ metric: 'silent', for: '30s' });
-    const nodes = Array.from({ length: limits.firingNodes + 5 }, (_, index) => `m${index}`);
+    const nodes = Array.from({ length: alertLimits.firingNodes + 5 }, (_, index) => `m${index}`);
     const steps = [
       {
         do: 'change',
@@ -111,7 +113,7 @@ describe('an alert', () => {
     ];
     const data = JSON.stringify({ atMs: 0, command: { type: 'alert', steps } });
     site.step({ type: 'entryCommitted', index: 50, data });
-    expect(firing()).toHaveLength(limits.firingNodes);
+    expect(firing()).toHaveLength(alertLimits.firingNodes);
     expect(events().at(-1)).toBe('warning fires for m0, m1, m2, m3, m4 and 995 more');
   });
 
@@ -120,7 +122,7 @@ describe('an alert', () => {
     site.pass(60_000, 'n1', 'n2');
     expect(firing()).toEqual(['n3']);
     site.request(alertKind.deleteRequest('busy'));
-    expect(site.core.state.alerts.size).toBe(0);
+    expect(site.core.state.part(AlertTable).records.size).toBe(0);
     expect(site.request(alertKind.deleteRequest('busy'))).toMatchObject({
       error: { code: 'not_found' },
     });
@@ -130,11 +132,11 @@ describe('an alert', () => {
 describe('the webhook of an alert', () => {
   const WEBHOOK = 'https://example.org/hooks/secret';
   const changesIn = (call: number) => {
-    const body = JSON.parse(site.webhookCalls[call]?.body ?? expect.fail(`call ${call}`));
+    const body = JSON.parse(webhookCalls()[call]?.body ?? expect.fail(`call ${call}`));
     return body.changes.map(({ node, state }: Record<string, string>) => `${node} ${state}`);
   };
   const answer = (problem: string | null) => {
-    const { alert, upTo } = site.webhookCalls.at(-1) ?? expect.fail('a call');
+    const { alert, upTo } = webhookCalls().at(-1) ?? expect.fail('a call');
     site.step({ type: 'webhookAnswered', alert, upTo, problem });
   };
 
@@ -144,9 +146,9 @@ describe('the webhook of an alert', () => {
   });
 
   test('gets each change, one message after the other', () => {
-    expect(site.webhookCalls).toHaveLength(1);
-    expect(site.webhookCalls[0]?.to).toBe(`sealed ${WEBHOOK}`);
-    expect(JSON.parse(site.webhookCalls[0]?.body ?? '')).toEqual({
+    expect(webhookCalls()).toHaveLength(1);
+    expect(webhookCalls()[0]?.to).toBe(`sealed ${WEBHOOK}`);
+    expect(JSON.parse(webhookCalls()[0]?.body ?? '')).toEqual({
       text: 'busy (silent for 30s) fires for n3',
       alert: 'busy',
       orchestrator: 'site',
@@ -154,24 +156,24 @@ describe('the webhook of an alert', () => {
     });
     site.hello('n3');
     site.pass(60_000, 'n1', 'n3');
-    expect(site.webhookCalls).toHaveLength(1);
+    expect(webhookCalls()).toHaveLength(1);
     answer(null);
     expect(changesIn(1)).toEqual(['n3 resolved', 'n2 firing']);
     answer(null);
     site.pass(60_000, 'n1', 'n3');
-    expect(site.webhookCalls).toHaveLength(2);
+    expect(webhookCalls()).toHaveLength(2);
     expect(view().undelivered).toBe(0);
   });
 
   test('gets a message again until it accepts it, after growing pauses', () => {
     const callsIn = (ms: number) => {
-      const before = site.webhookCalls.length;
+      const before = webhookCalls().length;
       for (let passed = 0; passed < ms; passed += 500) {
-        const calls = site.webhookCalls.length;
+        const calls = webhookCalls().length;
         site.pass(500, 'n1', 'n2');
-        if (site.webhookCalls.length > calls) answer('status 503');
+        if (webhookCalls().length > calls) answer('status 503');
       }
-      return site.webhookCalls.length - before;
+      return webhookCalls().length - before;
     };
     answer('status 503');
     expect([callsIn(MINUTE), callsIn(60 * MINUTE), callsIn(60 * MINUTE)]).toEqual([3, 9, 6]);

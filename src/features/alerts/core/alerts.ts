@@ -2,10 +2,11 @@
  * The alerts in the replicated state: for which nodes they fire, and what their webhooks have not
  * accepted yet. So a new leader neither forgets a change nor reports it a second time.
  */
-import { limits } from '../../../core/base/limits/limits.ts';
+
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
-import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
 import { describeNodes } from './condition.ts';
+import { alertLimits } from './limits.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
 /** A node or a cluster that an alert watches. */
@@ -31,6 +32,19 @@ export interface AlertRecord {
   lastNumber: number;
 }
 
+/** By the name of the alert. The specs of alerts are resources. */
+export class AlertTable implements StatePart {
+  records = new Map<string, AlertRecord>();
+
+  toJSON(): unknown {
+    return [...this.records];
+  }
+
+  restore(stored: unknown): void {
+    this.records = new Map(stored as [string, AlertRecord][] | undefined);
+  }
+}
+
 /** A decision of the leader about an alert. */
 export type AlertStep =
   | {
@@ -49,7 +63,7 @@ export function applyAlertStep(
   atMs: number,
   changes: Changes,
 ): void {
-  const alert = state.alerts.get(step.alert);
+  const alert = state.part(AlertTable).records.get(step.alert);
   if (!alert) return;
   changes.changedResources.add(`Alert/${step.alert}`);
   if (step.do === 'deliver')
@@ -68,7 +82,7 @@ function changePhase(
   const before = new Set(alert.firing.map((node) => node.name));
   const changed = nodes
     .filter((node) => before.has(node.name) !== isFiring)
-    .slice(0, isFiring ? limits.firingNodes - before.size : before.size);
+    .slice(0, isFiring ? alertLimits.firingNodes - before.size : before.size);
   if (changed.length === 0) return;
   const names = new Set(changed.map((node) => node.name));
   alert.firing = isFiring
@@ -77,7 +91,7 @@ function changePhase(
   const spec = state.resource('Alert', name)?.spec as StoredAlertSpec | undefined;
   if (spec?.webhook) {
     const added = changed.map((node) => ({ ...node, number: ++alert.lastNumber, phase, atMs }));
-    alert.undelivered = [...alert.undelivered, ...added].slice(-limits.waitingChanges);
+    alert.undelivered = [...alert.undelivered, ...added].slice(-alertLimits.waitingChanges);
   }
   changes.event(
     `alert/${name}`,

@@ -6,14 +6,18 @@
  */
 
 import { READING_MS } from '../../../core/model/messages/node-use.ts';
-import { matches, parseSelector, type Selector } from '../../../core/model/selector.ts';
+import {
+  labelsOfNode,
+  matches,
+  parseSelector,
+  type Selector,
+} from '../../../core/model/selector.ts';
 import { summaryOf } from '../../../core/orchestrator/children/node-labels.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
 import type { ChildState, ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { NodeUses } from '../../../core/orchestrator/views/node-uses.ts';
-import { labelsOfNode } from '../../micro-clouds/core/pool.ts';
-import type { AlertStep, WatchedNode } from './alerts.ts';
+import { type AlertStep, AlertTable, type WatchedNode } from './alerts.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
 /** An alert that fires is resolved below this part of its limit, so that it does not flap. */
@@ -21,7 +25,11 @@ const RECOVERY = 0.95;
 /** A node that has not connected with this leader yet is silent after this time at the earliest. */
 const CONNECT_MS = 60_000;
 
+/** The alerts that should fire for a node because of its readings, with the values in percent. */
+export type NodeAlerts = Readonly<Record<string, number | null>>;
+
 export interface AlertContext {
+  readonly atPeers: ReadonlyMap<string, NodeAlerts>;
   readonly state: OrchestratorState;
   readonly observations: Observations;
   readonly uses: NodeUses;
@@ -60,9 +68,7 @@ export function decideAlerts(context: AlertContext): AlertStep[] {
 }
 
 /** On demand: by alert, the amounts because of which it should fire for a node of this replica. */
-export function alertsByUse(
-  context: AlertContext,
-): (node: string) => Readonly<Record<string, number | null>> {
+export function alertsByUse(context: AlertContext): (node: string) => NodeAlerts {
   const { children } = context.state;
   const judges = context.state
     .resourcesOf('Alert')
@@ -92,7 +98,12 @@ class AlertJudge {
     const selector = parseSelector(this.#spec.select);
     this.#selector = selector.ok ? selector.value : [];
     this.#context = context;
-    this.#firing = new Set(context.state.alerts.get(name)?.firing.map((node) => node.name));
+    this.#firing = new Set(
+      context.state
+        .part(AlertTable)
+        .records.get(name)
+        ?.firing.map((node) => node.name),
+    );
   }
 
   isFiring(node: string): boolean {
@@ -141,10 +152,10 @@ class AlertJudge {
 
   #useOf(node: string): Verdict | null {
     const { above = 100, for: windowMs, metric } = this.#spec;
-    const { nowMs, observations, uses } = this.#context;
+    const { atPeers, nowMs, observations, uses } = this.#context;
     if (metric === 'silent') return null;
     if (typeof observations.children.get(node)?.via === 'string') {
-      const alerts = uses.alertsAtPeer(node);
+      const alerts = atPeers.get(node) ?? null;
       const isFiring = alerts !== null && Object.hasOwn(alerts, this.#alert);
       return alerts && { isFiring, value: alerts[this.#alert] ?? null };
     }

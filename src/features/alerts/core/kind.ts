@@ -1,6 +1,7 @@
 import type { ResourceKind } from '../../../core/kinds/kind.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { AlertTable } from './alerts.ts';
 import { alertColumns } from './columns.ts';
 import { writtenAlert } from './condition.ts';
 import {
@@ -53,7 +54,7 @@ function alertView(
   { createdAtMs, labels, name, spec, updatedAtMs }: ResourceRecord,
   state: OrchestratorState,
 ): AlertView {
-  const { firing = [], undelivered = [] } = state.alerts.get(name) ?? {};
+  const { firing = [], undelivered = [] } = state.part(AlertTable).records.get(name) ?? {};
   return {
     ...{ name, labels, createdAtMs, updatedAtMs },
     firing: [...firing],

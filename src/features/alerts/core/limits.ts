@@ -1,12 +1,4 @@
-/** The limits of alerts, and of what orchestrators remember of nodes: a part of limits.ts. */
 export const alertLimits = {
-  /**
-   * How long the use of CPU, memory and disk is remembered. Protects the memory of the leader: 30
-   * days take 130 kB for each node.
-   */
-  retentionMs: 30 * 86_400_000,
-  /** The longest time in a cleanup policy. Protects users from typing errors. */
-  cleanupMs: 365 * 86_400_000,
   /** Alerts of one orchestrator. Protects the CPU of the leader: each concerns all nodes. */
   alerts: 100,
   /** The longest time of which an alert takes the mean. Protects the CPU of the leader. */

@@ -1,8 +1,10 @@
 /** What applying and deleting an Alert does to the state. The leader then checks its condition. */
+
 import { isEqual } from '../../../core/base/equal.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
 import { ok, refused } from '../../../core/base/result.ts';
 import type { ResourceRules } from '../../../core/kinds/kind.ts';
+import { AlertTable } from './alerts.ts';
+import { alertLimits } from './limits.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
 const KIND = 'Alert';
@@ -12,17 +14,21 @@ export const alertRules: ResourceRules<StoredAlertSpec> = {
     const present = state.resource(KIND, name);
     const isSame = present && hasSameContents(present.spec as StoredAlertSpec, spec);
     if (isSame && isEqual(present.labels, labels)) return ok({ effect: 'unchanged', name });
-    if (!present && state.resourcesOf(KIND).length >= limits.alerts)
+    if (!present && state.resourcesOf(KIND).length >= alertLimits.alerts)
       return refused({
         code: 'limit_reached',
-        what: `${limits.alerts} alerts in one orchestrator`,
+        what: `${alertLimits.alerts} alerts in one orchestrator`,
         details: [],
       });
     const createdAtMs = present?.createdAtMs ?? atMs;
     state.putResource({ kind: KIND, name, labels, spec, createdAtMs, updatedAtMs: atMs });
-    const alert = state.alerts.get(name) ?? { firing: [], undelivered: [], lastNumber: 0 };
+    const alert = state.part(AlertTable).records.get(name) ?? {
+      firing: [],
+      undelivered: [],
+      lastNumber: 0,
+    };
     if (!spec.webhook) alert.undelivered = [];
-    state.alerts.set(name, alert);
+    state.part(AlertTable).records.set(name, alert);
     changes.changedResources.add(`${KIND}/${name}`);
     changes.event(`alert/${name}`, present ? 'changed' : 'created');
     return ok({ effect: present ? 'changed' : 'created', name });
@@ -32,7 +38,7 @@ export const alertRules: ResourceRules<StoredAlertSpec> = {
     if (!state.resource(KIND, name))
       return refused({ code: 'not_found', what: `alert ${name}`, details: [] });
     state.removeResource(KIND, name);
-    state.alerts.delete(name);
+    state.part(AlertTable).records.delete(name);
     changes.changedResources.add(`${KIND}/${name}`);
     changes.event(`alert/${name}`, 'is gone');
     return ok({ effect: 'deleted', name });

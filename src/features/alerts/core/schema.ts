@@ -1,4 +1,5 @@
 /** An Alert: tells people that nodes are busy, full or silent. */
+
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../../core/base/duration.ts';
 import { boundedString } from '../../../core/base/length-checks.ts';
@@ -8,6 +9,7 @@ import { USED_RESOURCES } from '../../../core/model/messages/node-use.ts';
 import { parseSelector } from '../../../core/model/selector.ts';
 import { percentSchema, quantity } from '../../../core/model/spec/fields.ts';
 import { API_VERSION, nameSchema } from '../../../core/model/spec/service.ts';
+import { alertLimits } from './limits.ts';
 import { HIDDEN_PATH, isWebhookAddress } from './webhook.ts';
 
 export const ALERT_METRICS = [...USED_RESOURCES, 'silent'] as const;
@@ -17,7 +19,7 @@ const windowSchema = quantity(
   DURATION_PATTERN,
   'a duration such as 5m, at most 1d',
   0,
-  limits.alertWindowMs,
+  alertLimits.alertWindowMs,
 );
 
 const webhookSchema = boundedString(limits.addressLength).check(

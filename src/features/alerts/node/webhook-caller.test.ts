@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { freePort } from '../../../../test/rig/free-port.ts';
 import { VirtualClock } from '../../../adapters/memory/clock.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
+import { alertLimits } from '../core/limits.ts';
 import { webhook } from './http-webhook.ts';
 import { WebhookCaller } from './webhook-caller.ts';
 
@@ -64,7 +64,7 @@ test.each([
 });
 
 test('a webhook that never answers is given up', async () => {
-  const host = await listen(() => clock.advance(limits.webhookTimeoutMs));
+  const host = await listen(() => clock.advance(alertLimits.webhookTimeoutMs));
   expect(await problemWith(`http://${host}/`)).toBe('no answer in time');
 });
 

@@ -3,10 +3,10 @@
  * is readable.
  */
 
-import { limits } from '../../../core/base/limits/limits.ts';
 import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
-import type { OrchestratorEffect, OrchestratorInput } from '../../../core/orchestrator/contract.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { WebhookCall, WebhookResult } from '../core/alert-webhooks.ts';
+import { alertLimits } from '../core/limits.ts';
 import type { Webhook } from './webhook.ts';
 
 export interface WebhookCallerComponents {
@@ -25,12 +25,7 @@ export class WebhookCaller {
     this.#components = components;
   }
 
-  async call({
-    alert,
-    body,
-    to,
-    upTo,
-  }: Extract<OrchestratorEffect, { type: 'callWebhook' }>): Promise<OrchestratorInput> {
+  async call({ alert, body, to, upTo }: WebhookCall): Promise<WebhookResult> {
     return { type: 'webhookAnswered', alert, upTo, problem: await this.#post(to, body) };
   }
 
@@ -42,7 +37,7 @@ export class WebhookCaller {
   async #post(sealed: string, body: string): Promise<string | null> {
     const { cipher, clock, openWebhook } = this.#components;
     const abort = new AbortController();
-    const cancelTimer = clock.startTimer(limits.webhookTimeoutMs, () => abort.abort());
+    const cancelTimer = clock.startTimer(alertLimits.webhookTimeoutMs, () => abort.abort());
     this.#running.add(abort);
     try {
       const address = cipher()?.open(sealed);

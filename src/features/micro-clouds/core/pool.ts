@@ -1,10 +1,11 @@
 /** Searches the pool: the free nodes of an orchestrator, of which clusters are formed. */
-import { formatBytes } from '../../../core/base/quantity.ts';
+
 import { distanceKm } from '../../../core/capacity/geo.ts';
 import type { Labels } from '../../../core/model/labels.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
 import {
   countUnmet,
+  labelsOfNode,
   lacksOf,
   matchesParsed,
   type ParsedLabels,
@@ -42,20 +43,6 @@ export function poolNode(name: string, summary: Summary): PoolNode {
   const labels = labelsOfNode(summary);
   const position = summary.groups[0]?.position;
   return { name, labels, parsedLabels: parseLabels(labels), position };
-}
-
-/**
- * The labels of a node and what it has. Amounts are not in the labels of summaries: they differ
- * between all nodes, so a cluster could not merge them.
- */
-export function labelsOfNode({ groups, total }: Summary): Labels {
-  return {
-    arch: groups[0]?.architecture ?? '',
-    cores: String(total.cpuMilli / 1000),
-    memory: formatBytes(total.memoryBytes),
-    disk: formatBytes(total.diskBytes),
-    ...groups[0]?.labels,
-  };
 }
 
 /** The nodes that match, in the order of the pool, or the nearest first. */

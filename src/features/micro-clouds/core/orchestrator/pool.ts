@@ -1,7 +1,7 @@
 /** The free nodes of this orchestrator, and those that work in clusters formed from its pool. */
 
+import { labelsOfNode } from '../../../../core/model/selector.ts';
 import { summaryOf } from '../../../../core/orchestrator/children/node-labels.ts';
-import { labelsOfNode } from '../pool.ts';
 import type { PoolMember } from '../pool-member.ts';
 import type { FormationView } from './child-formations.ts';
 import type { NodeHolder } from './formations.ts';

@@ -49,7 +49,8 @@ export class TaskSessions {
     for (const { node, places, ...own } of reports) {
       const report = isNode ? own : { ...own, node, places };
       if (countsReport(this.#context.state.tasks, child, report)) {
-        if (filesOf(report).length > 0) this.#context.emit({ type: 'fetchOutputs', child, report });
+        if (filesOf(report).length > 0)
+          this.#context.emitForFeature({ type: 'fetchOutputs', child, report });
         else this.results.set(report.id, { child, report });
       } else if (report.outcome !== undefined) orders.recorded.push(report.id);
     }

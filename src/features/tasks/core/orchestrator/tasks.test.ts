@@ -224,7 +224,7 @@ describe('tasks', () => {
     const outputs = [{ sha256: 'ab'.repeat(32), bytes: 3 }];
     site.result('garching', 'a.0.1', { outputs, node: 'g1' });
     expect(site.run('a').state).toBe('RUNNING');
-    const [fetch] = site.outputFetches;
+    const fetch = site.featureEffects.find((effect) => effect.type === 'fetchOutputs');
     site.step({ ...must(fetch, 'a fetch'), type: 'outputsFetched' });
     expect(site.run('a').state).toBe('SUCCEEDED');
     expect(site.core.state.objects.get('sums/garching/g1')).toMatchObject({ bytes: 3, version: 1 });
@@ -240,7 +240,8 @@ describe('tasks', () => {
       { node: 'g2', outcome: 'failed' },
     ];
     site.result('garching', 'a.0.1', { outcome: 'failed', places });
-    site.step({ ...must(site.outputFetches[0], 'a fetch'), type: 'outputsFetched' });
+    const fetch = site.featureEffects.find((effect) => effect.type === 'fetchOutputs');
+    site.step({ ...must(fetch, 'a fetch'), type: 'outputsFetched' });
     expect(site.run('a').state).toBe('FAILED');
     expect(site.core.state.objects.matching('*').map(({ key }) => key)).toEqual(['sums/g1']);
   });

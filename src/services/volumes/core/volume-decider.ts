@@ -1,9 +1,10 @@
 /** The leader writes to the log what children report about their volumes, when it has changed. */
+
 import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import type { ObservedChild } from '../../../core/orchestrator/children/observed-child.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
-import type { ProposalTracker } from '../../../core/orchestrator/leadership/proposal-tracker.ts';
-import type { Rounds } from '../../../core/orchestrator/rounds.ts';
+import type { Decider } from '../../../core/orchestrator/rounds.ts';
+import type { Command } from '../../../core/orchestrator/state/commands.ts';
 import type { VolumeRecord } from './volume-id-table.ts';
 import { isNews } from './volume-ids.ts';
 
@@ -16,20 +17,17 @@ interface ChildVolumes {
   readonly reports: readonly VolumeReport[];
 }
 
-export class VolumeRounds implements Rounds {
+export class VolumeDecider implements Decider {
   readonly #context: OrchestratorContext;
-  readonly #proposals: ProposalTracker;
   /** The reports and records that agreed at the last check, so that an idle check is cheap. */
   readonly #agreed = new WeakMap<
     ObservedChild,
     { readonly reports: readonly VolumeReport[]; readonly records: readonly VolumeRecord[] }
   >();
-  #inFlight: number | null = null;
   #isDue = false;
 
-  constructor(context: OrchestratorContext, proposals: ProposalTracker) {
+  constructor(context: OrchestratorContext) {
     this.#context = context;
-    this.#proposals = proposals;
   }
 
   /** On demand, another replica may have recorded them since. */
@@ -37,25 +35,14 @@ export class VolumeRounds implements Rounds {
     return this.#isDue && this.#findNews().length > 0;
   }
 
-  decide(): void {
-    if (this.#inFlight !== null || !this.#isDue) return;
+  decide(): Command | null {
+    if (!this.#isDue) return null;
     this.#isDue = false;
     const children = this.#findNews();
-    if (children.length > 0)
-      this.#inFlight = this.#proposals.propose({ type: 'volumesReported', children });
+    return children.length > 0 ? { type: 'volumesReported', children } : null;
   }
 
-  committed(proposal: number): void {
-    if (proposal === this.#inFlight) this.#inFlight = null;
-  }
-
-  /** The next check finds the same again. */
-  dropped(proposal: number): void {
-    this.committed(proposal);
-  }
-
-  /** Called every half second. */
-  resume(): void {
+  recheck(): void {
     this.#isDue = this.#findNews().length > 0;
   }
 

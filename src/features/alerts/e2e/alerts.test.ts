@@ -6,8 +6,8 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Deployment, startDeployment } from '../rig/deployment.ts';
-import { allPaused } from '../rig/paused.ts';
+import { type Deployment, startDeployment } from '../../../../test/rig/deployment.ts';
+import { allPaused } from '../../../../test/rig/paused.ts';
 
 interface Message {
   readonly alert: string;

@@ -2,10 +2,14 @@
  * The leader's decisions about formed clusters: at the home of their nodes, and in a formed cluster
  * itself. As for services (I1), one round is in flight at a time.
  */
+
 import { isEqual } from '../../../../core/base/equal.ts';
+import type { DesiredMessage } from '../../../../core/model/messages/messages.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
-import type { ProposalTracker } from '../../../../core/orchestrator/leadership/proposal-tracker.ts';
-import type { Rounds } from '../../../../core/orchestrator/rounds.ts';
+import type { FeatureController } from '../../../../core/orchestrator/feature.ts';
+import type { AppliedChanges } from '../../../../core/orchestrator/state/changes.ts';
+import type { Command } from '../../../../core/orchestrator/state/commands.ts';
+import type { FeatureInput } from '../../../orchestrator.ts';
 import { type Formation, isNewer } from '../formation.ts';
 import { decideFormations } from './decide-formations.ts';
 import { decideOwnFormation } from './decide-own-formation.ts';
@@ -20,28 +24,24 @@ import { ScalingWatch } from './scaling-watch.ts';
  */
 const PASSED_MAX_MS = 2_000;
 
-export class FormationRounds implements Rounds {
+export class FormationController implements FeatureController {
   readonly #context: OrchestratorContext;
-  readonly #proposals: ProposalTracker;
   readonly #lost = new LostMembers();
   readonly #progress = new FormationProgress();
   readonly #scaling: ScalingWatch;
   #checkedAtMs = 0;
-  #inFlight: number | null = null;
   /** Anything has changed since the last round. */
   #isDirty = true;
-  #isPaused = false;
   /** What the last round proposed. Until time passes, the same again would change nothing. */
   #proposed: readonly FormationStep[] = [];
   /** The formation of this cluster, from its founder or from the home of its nodes. */
   #received: Formation | null;
 
-  constructor(context: OrchestratorContext, proposals: ProposalTracker) {
+  constructor(context: OrchestratorContext) {
     this.#context = context;
-    this.#proposals = proposals;
     this.#received = context.init.formation ?? null;
     this.#scaling = new ScalingWatch(context);
-    const touch = () => this.touch();
+    const touch = () => this.#touch();
     context.feed.subscribe({
       childChanged: touch,
       sessionsChanged: touch,
@@ -50,14 +50,18 @@ export class FormationRounds implements Rounds {
     });
   }
 
-  votersChanged(voters: readonly string[]): void {
-    this.#context.observations.voters = new Set(voters);
-    this.touch();
+  inputReceived(input: FeatureInput): void {
+    if (input.type !== 'votersChanged') return;
+    this.#context.observations.voters = new Set(input.voters);
+    this.#touch();
   }
 
-  /** Also called when a topology has changed. */
-  touch(): void {
-    this.#isDirty = true;
+  entryApplied({ changedResources }: AppliedChanges): void {
+    if (changedResources.size > 0) this.#touch();
+  }
+
+  leadershipChanged(): void {
+    this.#touch();
   }
 
   timePassed(): void {
@@ -68,50 +72,40 @@ export class FormationRounds implements Rounds {
     this.#lost.update({ observations, state }, passedMs);
     this.#scaling.timePassed(passedMs);
     if (this.#isWaiting || this.#lost.names.size > 0 || this.#scaling.steps.length > 0)
-      this.touch();
+      this.#touch();
   }
 
   /** The home of the nodes has changed what this cluster consists of. */
-  formationReceived(formation: Formation): void {
-    this.#received = formation;
+  desiredReceived({ formation }: DesiredMessage): void {
+    if (formation) this.#received = formation;
   }
 
   get isAnyDue(): boolean {
     return this.#newFormation !== null || (this.#isDirty && this.#steps().length > 0);
   }
 
-  decide(): void {
-    if (this.#inFlight !== null || this.#isPaused) return;
+  decide(): Command | null {
     const formation = this.#newFormation;
-    if (formation !== null)
-      this.#inFlight = this.#proposals.propose({ type: 'ownFormation', formation });
-    else if (this.#isDirty) this.#decideSteps();
-  }
-
-  #decideSteps(): void {
+    if (formation !== null) return { type: 'ownFormation', formation };
+    if (!this.#isDirty) return null;
     this.#isDirty = false;
     const steps = this.#steps();
-    if (steps.length === 0 || isEqual(steps, this.#proposed)) return;
+    if (steps.length === 0 || isEqual(steps, this.#proposed)) return null;
     this.#proposed = steps;
     this.#scaling.stepsProposed();
-    this.#inFlight = this.#proposals.propose({ type: 'form', steps });
+    return { type: 'form', steps };
   }
 
-  committed(proposal: number): void {
-    if (proposal !== this.#inFlight) return;
-    this.#inFlight = null;
-    this.#isDirty = true;
+  roundCommitted(): void {
+    this.#touch();
   }
 
-  dropped(proposal: number): void {
-    if (proposal !== this.#inFlight) return;
-    this.#inFlight = null;
-    this.#isPaused = true;
+  roundDropped(): void {
     this.#proposed = [];
+    this.#touch();
   }
 
-  resume(): void {
-    this.#isPaused = false;
+  #touch(): void {
     this.#isDirty = true;
   }
 

@@ -6,10 +6,14 @@
 
 import { isPending } from '../../../../core/base/deadlines.ts';
 import { limits } from '../../../../core/base/limits/limits.ts';
+import type { Hello, Report } from '../../../../core/model/messages/messages.ts';
+import type { PeerReport } from '../../../../core/model/messages/peer-report.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
-import type { ProposalTracker } from '../../../../core/orchestrator/leadership/proposal-tracker.ts';
-import type { Rounds } from '../../../../core/orchestrator/rounds.ts';
+import type { FeatureController } from '../../../../core/orchestrator/feature.ts';
+import type { AppliedChanges } from '../../../../core/orchestrator/state/changes.ts';
+import type { Command } from '../../../../core/orchestrator/state/commands.ts';
 import { quotaLookup } from '../../../../core/quotas/namespace-use.ts';
+import type { FeatureInput } from '../../../orchestrator.ts';
 import { planLeases, type TaskChild } from '../plan-leases.ts';
 import { attemptId } from '../records.ts';
 import { firstThatFit } from '../result-size.ts';
@@ -31,23 +35,19 @@ interface Pace {
   before: number;
 }
 
-export class TaskRounds implements Rounds {
+export class TaskController implements FeatureController {
   readonly #context: OrchestratorContext;
-  readonly #proposals: ProposalTracker;
-  readonly sessions: TaskSessions;
+  readonly #sessions: TaskSessions;
   readonly #schedules: TaskSchedules;
   readonly #paces = new Map<string, Pace>();
-  #inFlight: number | null = null;
-  #isPaused = false;
   /** Anything has changed since the last round. */
   #isDirty = true;
 
-  constructor(context: OrchestratorContext, proposals: ProposalTracker) {
+  constructor(context: OrchestratorContext) {
     this.#context = context;
-    this.#proposals = proposals;
-    this.sessions = new TaskSessions(context);
+    this.#sessions = new TaskSessions(context);
     this.#schedules = new TaskSchedules(context);
-    const touch = () => this.touch();
+    const touch = () => this.recheck();
     context.feed.subscribe({
       childChanged: touch,
       childrenChanged: touch,
@@ -56,41 +56,46 @@ export class TaskRounds implements Rounds {
     });
   }
 
-  /** Also called when tasks have changed, and when time has passed. */
-  touch(): void {
-    this.#isDirty = true;
-  }
-
   get isAnyDue(): boolean {
     return this.#steps().length > 0;
   }
 
-  decide(): void {
-    const isDirty = this.#isDirty || this.sessions.results.size > 0;
-    if (this.#inFlight !== null || this.#isPaused || !isDirty) return;
+  decide(): Command | null {
+    if (!this.#isDirty && this.#sessions.results.size === 0) return null;
     this.#isDirty = false;
     const steps = this.#steps();
-    if (steps.length === 0) return;
-    this.#inFlight = this.#proposals.propose({ type: 'tasks', steps });
     for (const step of steps)
       if (step.do === 'record') this.#notePace(step.child, step.reports.filter(hasRun).length);
+    return steps.length > 0 ? { type: 'tasks', steps } : null;
   }
 
-  committed(proposal: number): void {
-    if (proposal === this.#inFlight) this.#inFlight = null;
-    // Requests and orders of the parent change tasks, too.
+  recheck(): void {
     this.#isDirty = true;
   }
 
-  dropped(proposal: number): void {
-    if (proposal !== this.#inFlight) return;
-    this.#inFlight = null;
-    this.#isPaused = true;
+  entryApplied(changes: AppliedChanges): void {
+    this.#isDirty = true;
+    this.#sessions.changed(changes.tasks);
   }
 
-  resume(): void {
-    this.#isPaused = false;
-    this.#isDirty = true;
+  inputReceived(input: FeatureInput): void {
+    if (input.type === 'outputsFetched') this.#sessions.outputsFetched(input.child, input.report);
+  }
+
+  helloReceived(child: string, hello: Hello): void {
+    this.#sessions.helloReceived(child, hello.tasks ?? []);
+  }
+
+  reportReceived(child: string, report: Report): void {
+    if (report.tasks) this.#sessions.reported(child, report.tasks);
+  }
+
+  completePeerReport(report: PeerReport): PeerReport {
+    return { ...report, tasks: this.#sessions.resultsForPeers };
+  }
+
+  peerReported(report: PeerReport): void {
+    this.#sessions.peerReported(report.tasks ?? []);
   }
 
   #steps(): readonly (TaskStep | BeginTask)[] {
@@ -123,7 +128,7 @@ export class TaskRounds implements Rounds {
 
   #resultsToRecord(): TaskStep[] {
     const byChild = new Map<string, TaskReport[]>();
-    const next = firstThatFit(this.sessions.results.values(), ({ report }) => report);
+    const next = firstThatFit(this.#sessions.results.values(), ({ report }) => report);
     for (const { child, report } of next.slice(0, limits.taskLeases)) {
       const reports = byChild.get(child) ?? [];
       byChild.set(child, reports);

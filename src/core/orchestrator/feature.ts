@@ -1,0 +1,49 @@
+/**
+ * How a feature plugs into the core of an orchestrator (ADR 0061). `src/features/orchestrator.ts`
+ * lists the features, and `src/features/alerts/core/feature.ts` is a short example.
+ */
+import type { FeatureInput } from '../../features/orchestrator.ts';
+import type { ResourceRules } from '../kinds/kind.ts';
+import type { DesiredMessage, Hello, Report } from '../model/messages/messages.ts';
+import type { PeerReport } from '../model/messages/peer-report.ts';
+import type { OrchestratorContext } from './context.ts';
+import type { Decider } from './rounds.ts';
+import type { AppliedChanges, Changes } from './state/changes.ts';
+import type { OrchestratorState } from './state/state.ts';
+
+/** `C`: the log entries that the feature proposes. */
+export interface OrchestratorFeature<C extends { readonly type: string } = never> {
+  /** What applying and deleting a resource does, by the name of its kind. */
+  readonly rules: Readonly<Record<string, ResourceRules>>;
+  readonly commands: CommandHandlers<C>;
+  createController(context: OrchestratorContext): FeatureController;
+}
+
+/** Applies a committed entry. The handler is deterministic, and skips outdated decisions. */
+export type CommandHandler<C> = (
+  state: OrchestratorState,
+  command: C,
+  atMs: number,
+  changes: Changes,
+) => void;
+
+export type CommandHandlers<C extends { readonly type: string }> = {
+  readonly [T in C['type']]: CommandHandler<Extract<C, { type: T }>>;
+};
+
+/** The part of a feature that one replica keeps in memory: its observations and its decisions. */
+export interface FeatureController extends Decider {
+  /** Receives the inputs of all features, and ignores the types that it does not know. */
+  inputReceived?(input: FeatureInput): void;
+  entryApplied?(changes: AppliedChanges): void;
+  /** Called twice a second while this replica observes children. */
+  timePassed?(): void;
+  leadershipChanged?(): void;
+  helloReceived?(child: string, hello: Hello): void;
+  reportReceived?(child: string, report: Report): void;
+  /** The parent has sent a valid change of the desired state. */
+  desiredReceived?(message: DesiredMessage): void;
+  /** On demand: returns the report for the other replicas, with this feature's part added. */
+  completePeerReport?(report: PeerReport): PeerReport;
+  peerReported?(report: PeerReport): void;
+}

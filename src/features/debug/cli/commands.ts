@@ -1,0 +1,28 @@
+import type { CommandEntry } from '../../../cli/command-list.ts';
+
+export const DEBUG_COMMANDS: readonly CommandEntry[] = [
+  {
+    name: 'top',
+    group: 'Inspect:',
+    summary: 'show the CPU and memory that instances or nodes use',
+    load: () => import('./top.ts'),
+  },
+  {
+    name: 'exec',
+    group: 'Inspect:',
+    summary: 'run a command in an instance',
+    load: () => import('./exec.ts'),
+  },
+  {
+    name: 'cp',
+    group: 'Inspect:',
+    summary: 'copy files from or to an instance',
+    load: () => import('./cp.ts'),
+  },
+  {
+    name: 'port-forward',
+    group: 'Inspect:',
+    summary: 'forward a local port to a service',
+    load: () => import('./port-forward.ts'),
+  },
+];

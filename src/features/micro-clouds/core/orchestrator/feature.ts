@@ -1,0 +1,30 @@
+import type { OrchestratorFeature } from '../../../../core/orchestrator/feature.ts';
+import type { Formation } from '../formation.ts';
+import { scalingPolicyRules } from '../kinds/scaling-policy/rules.ts';
+import { topologyRules } from '../kinds/topology/rules.ts';
+import { applyFormationStep } from './apply-formations.ts';
+import { applyOwnFormation } from './apply-own-formation.ts';
+import { FormationController } from './formation-controller.ts';
+import type { FormationStep } from './formation-steps.ts';
+
+export interface MicroCloudTypes {
+  readonly command: /** Decisions about clusters that are formed from free nodes. */
+    | { readonly type: 'form'; readonly steps: readonly FormationStep[] }
+    /** The members of this cluster, as decided by the home of its nodes. */
+    | { readonly type: 'ownFormation'; readonly formation: Formation };
+  /** The names of the replicas that vote now. Their desired roles are in the state. */
+  readonly input: { readonly type: 'votersChanged'; readonly voters: readonly string[] };
+  readonly effect: never;
+}
+
+export const microClouds: OrchestratorFeature<MicroCloudTypes['command']> = {
+  rules: { ScalingPolicy: scalingPolicyRules, Topology: topologyRules },
+  commands: {
+    form(state, { steps }, atMs, changes) {
+      for (const step of steps) applyFormationStep({ state, atMs, changes }, step);
+    },
+    ownFormation: (state, { formation }, atMs, changes) =>
+      applyOwnFormation({ state, atMs, changes }, formation),
+  },
+  createController: (context) => new FormationController(context),
+};

@@ -1,0 +1,16 @@
+/** The features in the core of an orchestrator. Their controllers decide in this order. */
+import { type AlertTypes, alerts } from './alerts/core/feature.ts';
+import { type MicroCloudTypes, microClouds } from './micro-clouds/core/orchestrator/feature.ts';
+import { type TaskTypes, tasks } from './tasks/core/orchestrator/feature.ts';
+
+export const ORCHESTRATOR_FEATURES = [microClouds, alerts, tasks] as const;
+
+interface FeatureTypes {
+  readonly alerts: AlertTypes;
+  readonly microClouds: MicroCloudTypes;
+  readonly tasks: TaskTypes;
+}
+
+export type FeatureCommand = FeatureTypes[keyof FeatureTypes]['command'];
+export type FeatureInput = FeatureTypes[keyof FeatureTypes]['input'];
+export type FeatureEffect = FeatureTypes[keyof FeatureTypes]['effect'];

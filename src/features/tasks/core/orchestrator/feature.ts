@@ -1,0 +1,40 @@
+import type { OrchestratorFeature } from '../../../../core/orchestrator/feature.ts';
+import { quotaLookup } from '../../../../core/quotas/namespace-use.ts';
+import { queueRules } from '../kinds/queue/rules.ts';
+import { taskRules } from '../kinds/task/rules.ts';
+import { applyTaskStep, type BeginTask, type TaskStep } from '../steps.ts';
+import type { TaskReport } from '../task-messages.ts';
+import { TaskController } from './task-controller.ts';
+import { startFollowers, startScheduled } from './task-requests.ts';
+
+export interface TaskTypes {
+  /** Leases and results of tasks. */
+  readonly command: { readonly type: 'tasks'; readonly steps: readonly (TaskStep | BeginTask)[] };
+  /** The result of `fetchOutputs`. The report is a failure if the files cannot be stored. */
+  readonly input: {
+    readonly type: 'outputsFetched';
+    readonly child: string;
+    readonly report: TaskReport;
+  };
+  /** A task has output files. Its result counts once a majority of the voters has stored them. */
+  readonly effect: {
+    readonly type: 'fetchOutputs';
+    readonly child: string;
+    readonly report: TaskReport;
+  };
+}
+
+export const tasks: OrchestratorFeature<TaskTypes['command']> = {
+  rules: { Queue: queueRules, Task: taskRules },
+  commands: {
+    tasks(state, { steps }, atMs, changes) {
+      const quotas = quotaLookup(state);
+      const context = { queue: state.tasks, atMs, changes: changes.tasks, store: state, quotas };
+      for (const step of steps)
+        if (step.do === 'begin') startScheduled(state, step.task, changes, atMs);
+        else applyTaskStep(context, step);
+      startFollowers(state, changes, atMs);
+    },
+  },
+  createController: (context) => new TaskController(context),
+};

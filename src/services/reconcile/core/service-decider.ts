@@ -1,0 +1,57 @@
+/**
+ * The leader's decisions. All services that need one are decided together, in one log entry.
+ *
+ *  I1. One round of decisions is in flight at a time, so no two rounds decide on the same facts.
+ */
+
+import type { DecidedBy } from '../../../core/model/views/decisions.ts';
+import { unseenLostAfterMs } from '../../../core/orchestrator/children/failure-detection.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { Decider } from '../../../core/orchestrator/rounds.ts';
+import type { Command } from '../../../core/orchestrator/state/commands.ts';
+import type { ReconcileQueue } from './reconcile-queue.ts';
+
+export class ServiceDecider implements Decider {
+  readonly #context: OrchestratorContext;
+  readonly #queue: ReconcileQueue;
+  #hadOtherLeader = false;
+
+  constructor(context: OrchestratorContext, queue: ReconcileQueue) {
+    this.#context = context;
+    this.#queue = queue;
+  }
+
+  get isAnyDue(): boolean {
+    return this.#queue.isAnyDue(this.#context.nowMs, this.#unseenLostAfterMs);
+  }
+
+  decide(): Command | null {
+    const { nowMs, state } = this.#context;
+    const decisions = this.#queue.next(nowMs, this.#unseenLostAfterMs);
+    if (decisions.length === 0) return null;
+    return { type: 'decide', by: this.#decidedBy(), tip: state.decisions.tip, decisions };
+  }
+
+  roundDropped(): void {
+    this.#queue.touchAll();
+  }
+
+  /** `hadOtherLeader`: another replica led before, so the children know where to go. */
+  leadTaken(hadOtherLeader: boolean): void {
+    this.#hadOtherLeader = hadOtherLeader;
+  }
+
+  get #unseenLostAfterMs(): number {
+    return unseenLostAfterMs(this.#context.state.children.size, this.#hadOtherLeader);
+  }
+
+  #decidedBy(): DecidedBy {
+    const { init, leadership, nowMs, observations } = this.#context;
+    const { term, leader, votes = [] } = leadership;
+    const loads = votes.map((voter) => ({
+      voter,
+      load: voter === leader ? observations.peerReport(nowMs).load : observations.loadOf(voter),
+    }));
+    return { term, leader: leader ?? init.name, votes: loads };
+  }
+}
