@@ -11,12 +11,7 @@ import {
 import type { Uplink, UplinkListener } from '../ports/uplink.ts';
 import type { DownlinkEnd } from './downlink-end.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';
-import {
-  machineName,
-  type NetworkPath,
-  type UplinkConnection,
-  type UplinkNetwork,
-} from './uplink-network.ts';
+import type { NetworkPath, UplinkConnection, UplinkNetwork } from './uplink-network.ts';
 
 const DIAL_TIMEOUT_MS = 5_000;
 const PAUSE_MIN_MS = 200;
@@ -148,4 +143,9 @@ export class UplinkEnd implements Uplink {
     this.#network.components.trace.add(this.machine, `connected to ${parent.name}`);
     this.#listener?.opened();
   }
+}
+
+/** The name of a child's machine. The root is `root`, and below it are `c1` and `c1/n2`. */
+export function machineName(parent: string, child: string): string {
+  return parent === 'root' ? child : `${parent}/${child}`;
 }

@@ -223,8 +223,3 @@ export class UplinkNetwork {
     if (!connection.childOpen && !connection.parentOpen) this.connections.delete(connection);
   }
 }
-
-/** The name of a child's machine. The root is `root`, and below it are `c1` and `c1/n2`. */
-export function machineName(parent: string, child: string): string {
-  return parent === 'root' ? child : `${parent}/${child}`;
-}

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { isForTests, root, type SourceFile, sourceFiles } from './source-files.ts';
+import { type Import, isForTests, root, type SourceFile, sourceFiles } from './source-files.ts';
 
 interface Rule {
   /** Modules that may be imported, in addition to the module's own files. */
@@ -155,6 +155,7 @@ const LAYER_OF_LIST: Readonly<Record<string, string>> = {
 const FOLDER_FILES_MAX = 32;
 
 const shipped = sourceFiles().filter((file) => file.path.startsWith('src/') && !isForTests(file));
+const byPath = new Map(shipped.map((file) => [file.path, file]));
 
 test('every module has a rule, and every rule a module', () => {
   expect([...new Set(shipped.map(({ path }) => moduleOf(path)))].sort()).toEqual(
@@ -185,15 +186,15 @@ test('only the feature lists import features, apart from the known exceptions', 
 });
 
 test('the simulation reaches no real adapter, even indirectly', () => {
-  const byPath = new Map(shipped.map((file) => [file.path, file]));
-  const reached = new Set(shipped.filter(({ path }) => path.startsWith('src/sim/')));
-  for (const { imports } of reached)
-    for (const { isLoaded, target } of imports) {
-      const file = byPath.get(target);
-      if (file && isLoaded) reached.add(file);
-    }
+  const simulation = shipped.filter(({ path }) => path.startsWith('src/sim/'));
   const real = /^src\/(io|adapters(?!\/memory))\//;
-  expect([...reached].map(({ path }) => path).filter((path) => real.test(path))).toEqual([]);
+  const reached = [...loadedBy(simulation, () => true)].map(({ path }) => path);
+  expect(reached.filter((path) => real.test(path))).toEqual([]);
+});
+
+test('no file imports itself at run time, directly or through other files', () => {
+  const inCycles = shipped.filter((file) => loadedBy([file], ({ isLazy }) => !isLazy).has(file));
+  expect(inCycles.map(({ path }) => path)).toEqual([]);
 });
 
 test('no folder has more source files than a reader can take in', () => {
@@ -234,6 +235,18 @@ function forbiddenImports(
       );
     })
     .map(({ target }) => `${path} imports ${target}`);
+}
+
+/** The files that `files` load at run time, directly or not, through the imports that count. */
+function loadedBy(
+  files: readonly SourceFile[],
+  counts: (imported: Import) => boolean,
+): ReadonlySet<SourceFile> {
+  const importsOf = ({ imports }: SourceFile) =>
+    imports.flatMap((one) => (one.isLoaded && counts(one) && byPath.get(one.target)) || []);
+  const loaded = new Set(files.flatMap(importsOf));
+  for (const file of loaded) for (const next of importsOf(file)) loaded.add(next);
+  return loaded;
 }
 
 function featureOf(path: string): string | undefined {

@@ -13,6 +13,7 @@ import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { NodeUsageView } from '../../core/model/messages/node-use.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
+import { replicasOf } from '../../core/model/spec/replica-count.ts';
 import type { SecretCipher } from '../../core/model/spec/secrets.ts';
 import type { ServiceDirectory } from '../../core/model/spec/self-organising.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
@@ -41,7 +42,6 @@ import type { PoolNode } from '../../features/micro-clouds/core/pool.ts';
 import type { RunSelection } from '../../features/tasks/core/run-view.ts';
 import { runViews } from '../../features/tasks/core/run-views.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
-import { replicasOf } from '../../services/reconcile/core/places.ts';
 import type { Backend, InstanceImpact } from '../backend.ts';
 
 type Outcome = Result<RequestOutcome, RequestRefusal>;

@@ -5,13 +5,13 @@
  * reports how many it wants, and divides its share among its own children in the same way.
  */
 
-import { isForEachPlace } from '../../services/reconcile/core/places.ts';
 import type { ServicePlan } from '../../services/reconcile/core/service-plan.ts';
 import { confirmShares, mostCopiesOf } from '../../services/self-organising/core/shares.ts';
 import { must } from '../base/assert.ts';
 import { namespaceOf } from '../base/namespaces.ts';
 import { countFitting, explainScarcity } from '../capacity/quota-use.ts';
 import type { InstanceReport } from '../model/messages/messages.ts';
+import { isForEachPlace } from '../model/spec/replica-count.ts';
 import type { Decision } from '../orchestrator/state/commands.ts';
 import type { InstanceRecord, ServiceRecord } from '../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../orchestrator/state/state.ts';

@@ -1,7 +1,6 @@
 /** Refuses a request that would raise the use of a namespace to more than its quota (QU1). */
 
 import { withContents } from '../../services/reconcile/core/contents.ts';
-import { isForEachPlace, replicasOf } from '../../services/reconcile/core/places.ts';
 import { replicasAfter } from '../../services/reconcile/core/service-requests.ts';
 import { rollbackTarget, specOf } from '../../services/rollouts/core/versions.ts';
 import { limits } from '../base/limits/limits.ts';
@@ -9,6 +8,7 @@ import { namespaceOf, namespaceOfId, namespaceOfKey } from '../base/namespaces.t
 import { addUse, explainScarcity, NO_USE } from '../capacity/quota-use.ts';
 import type { QuotaUse } from '../model/quota.ts';
 import type { ClientRequest, RequestRefusal } from '../model/requests.ts';
+import { isForEachPlace, replicasOf } from '../model/spec/replica-count.ts';
 import type { ServiceSpec } from '../model/spec/service.ts';
 import { changeOf } from '../model/spec/spec-change.ts';
 import type { RequestOf } from '../orchestrator/state/request-handler.ts';

@@ -14,17 +14,16 @@ import type { ScalingPolicySpec } from '../../features/micro-clouds/core/kinds/s
 import { isOpen } from '../../features/micro-clouds/core/orchestrator/formation-records.ts';
 import { clustersOf, type TopologySpec } from '../../features/micro-clouds/core/topology.ts';
 import type { QuotaLookup } from '../../features/tasks/core/task-quotas.ts';
-import { isForEachPlace, OWN_NODES } from '../../services/reconcile/core/places.ts';
 import { lastWorking, presentVersion } from '../../services/rollouts/core/versions.ts';
 import { mostCopiesOf } from '../../services/self-organising/core/shares.ts';
 import { must } from '../base/assert.ts';
 import { namespaceOf } from '../base/namespaces.ts';
 import { addUse, largestUse, NO_USE, useOfOne } from '../capacity/quota-use.ts';
 import { requirementOf } from '../capacity/vectors.ts';
-import { servicesIn } from '../kinds/namespace/rules.ts';
 import type { NamespaceSpec } from '../kinds/namespace/schema.ts';
 import { exceededResources, formatQuotaAmount, type Quota, type QuotaUse } from '../model/quota.ts';
 import type { BlobReference } from '../model/spec/artifact.ts';
+import { isForEachPlace, OWN_NODES } from '../model/spec/replica-count.ts';
 import type { ServiceSpec } from '../model/spec/service.ts';
 import type {
   InstanceRecord,
@@ -187,4 +186,11 @@ export function countNodes(
 
 function resourcesIn(state: OrchestratorState, kind: string, namespace: string): ResourceRecord[] {
   return state.resourcesOf(kind).filter(({ name }) => namespaceOf(name) === namespace);
+}
+
+/** Without those that the parent has placed here. */
+export function servicesIn(state: OrchestratorState, namespace: string): ServiceRecord[] {
+  return [...state.services.values()].filter(
+    ({ key, owner }) => owner === 'user' && namespaceOf(key) === namespace,
+  );
 }

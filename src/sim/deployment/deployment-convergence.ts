@@ -5,6 +5,7 @@
 
 import { must } from '../../core/base/assert.ts';
 import { fits, requirementOf, subtract } from '../../core/capacity/vectors.ts';
+import { isForEachPlace, OWN_NODES } from '../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { hasState } from '../../core/model/spec/volume.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
@@ -14,7 +15,6 @@ import type {
   ServiceRecord,
 } from '../../core/orchestrator/state/records.ts';
 import { instanceView, type ViewContext } from '../../core/orchestrator/views/views.ts';
-import { isForEachPlace, OWN_NODES } from '../../services/reconcile/core/places.ts';
 import { assignmentOf } from '../../services/reconcile/core/services.ts';
 import { lastWorking, presentVersion, versionOf } from '../../services/rollouts/core/versions.ts';
 import { hasVolumes, volumePlaces } from '../../services/volumes/core/volumes.ts';

@@ -1,4 +1,5 @@
 /** A simulated deployment: a root, clusters below it, and nodes. */
+
 import type { AgentInit } from '../../core/agent/agent.ts';
 import { assert, must } from '../../core/base/assert.ts';
 import { chance, integerBetween, Prng, pick } from '../../core/base/prng.ts';
@@ -15,7 +16,7 @@ import {
 import { NodeWorld } from '../node-world.ts';
 import type { Host } from '../runtime.ts';
 import { shortStepsOf } from '../short-steps.ts';
-import { machineName } from '../uplink-network.ts';
+import { machineName } from '../uplink-end.ts';
 import { SimulatedUsers } from '../users.ts';
 import { DeploymentCheckers } from './deployment-checkers.ts';
 import type { DeploymentKnobs } from './deployment-knobs.ts';

@@ -3,6 +3,7 @@
  * fails, and its process is killed. In the end all its services have to run, and it has to know
  * that.
  */
+
 import { integerBetween, Prng, pick } from '../../core/base/prng.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
@@ -11,7 +12,8 @@ import type { Uplink } from '../../ports/uplink.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import { OrchestratorMachine, SECRET_HASH, type TreeMachineComponents } from '../node-machine.ts';
 import { textOf } from '../service-model.ts';
-import { BOTH_DIRECTIONS, machineName } from '../uplink-network.ts';
+import { machineName } from '../uplink-end.ts';
+import { BOTH_DIRECTIONS } from '../uplink-network.ts';
 import type { GroupWorld } from './group-world.ts';
 
 const NAME = 'above';

@@ -1,4 +1,5 @@
 /** A simulated orchestrator of several replicas, with its nodes and possibly a parent. */
+
 import { PeerNetwork } from '../../adapters/memory/peer-link.ts';
 import type { AgentInit } from '../../core/agent/agent.ts';
 import { Addresses } from '../../core/base/addresses.ts';
@@ -15,7 +16,7 @@ import type { Suspender } from '../kernel/suspender.ts';
 import { SECRET_HASH } from '../node-machine.ts';
 import { NodeWorld } from '../node-world.ts';
 import type { Host } from '../runtime.ts';
-import { machineName } from '../uplink-network.ts';
+import { machineName } from '../uplink-end.ts';
 import { FollowingUplink } from './following-uplink.ts';
 import { type ForwardedRequest, isRetryable, refusal } from './gateway.ts';
 import { GroupCheckers } from './group-checkers.ts';

@@ -3,6 +3,7 @@
  * server/orchestrator/orchestrator.ts: the node after its orchestrator, and before it when the
  * process stops.
  */
+
 import type { MemoryDisk } from '../../adapters/memory/disk.ts';
 import { MemoryLog } from '../../adapters/memory/log.ts';
 import { MemoryStore } from '../../adapters/memory/store.ts';
@@ -23,9 +24,10 @@ import type { Clock } from '../../ports/clock.ts';
 import { silentLogger } from '../../ports/logger.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import { newAgent } from '../node-machine.ts';
-import { machineName } from '../uplink-network.ts';
+import { machineName } from '../uplink-end.ts';
 import type { Box } from './box.ts';
-import { joinRequests, type ShopWorld, SOFTWARE } from './shop-world.ts';
+import { joinRequests, SOFTWARE } from './joining.ts';
+import { type ShopWorld } from './shop-world.ts';
 import { ROOT } from './site.ts';
 
 /** What a box does, as its data directory says. */

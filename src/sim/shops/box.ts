@@ -1,4 +1,5 @@
 /** A simulated machine with one `tendril` process, which may be an orchestrator, a node or both. */
+
 import type { AgentInit } from '../../core/agent/agent.ts';
 import { integerBetween, Prng } from '../../core/base/prng.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
@@ -7,8 +8,9 @@ import type { ClusterListener } from '../../features/micro-clouds/node/cluster-l
 import { Machine } from '../kernel/machine.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import { type BoxPart, BoxProcess } from './box-process.ts';
+import { SOFTWARE } from './joining.ts';
 import { ShopHost } from './shop-host.ts';
-import { type ShopWorld, SOFTWARE } from './shop-world.ts';
+import { type ShopWorld } from './shop-world.ts';
 import { Cable, type Site } from './site.ts';
 import { VolumeDisk } from './volume-disk.ts';
 

@@ -2,17 +2,17 @@
  * A simulated chain of shops: a root, two sites with one box each, a site with two boxes, and a
  * micro cloud of two boxes with a spare.
  */
+
 import { sleep } from '../../async/sleep.ts';
 import { must } from '../../core/base/assert.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
 import type { ViewContext } from '../../core/orchestrator/views/views.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
-import { sha256 } from '../../drivers/sha256.ts';
 import { topologySpecSchema } from '../../features/micro-clouds/core/topology.ts';
-import { SECRET_HASH } from '../node-machine.ts';
 import { NodeWorld } from '../node-world.ts';
 import { Box } from './box.ts';
+import { joinRequests } from './joining.ts';
 import { PoolBox } from './pool-box.ts';
 import { Sales } from './sales.ts';
 import type { ShopProgram } from './shop-host.ts';
@@ -21,7 +21,6 @@ import { HEAD_OFFICE, SHOP_LABELS, type SiteName } from './shop-services.ts';
 import { ROOT, Site } from './site.ts';
 import { Uptime } from './uptime.ts';
 
-export const SOFTWARE = '1.0.0';
 const REQUEST_TIMEOUT_MS = 2_000;
 
 export class ShopWorld extends NodeWorld<ShopKnobs> {
@@ -143,17 +142,4 @@ export class ShopWorld extends NodeWorld<ShopKnobs> {
     }
     return site;
   }
-}
-
-export function joinRequests(
-  name: string,
-  role: 'cluster' | 'free' | 'worker',
-): readonly ClientRequest[] {
-  const secretHash = SECRET_HASH;
-  const kind = role === 'cluster' ? 'cluster' : 'node';
-  const publicKeyFingerprint = sha256(name);
-  return [
-    { type: 'createToken', id: role, role, secretHash, expiresAtMs: null, uses: null },
-    { type: 'registerChild', name, kind, publicKeyFingerprint, tokenId: role, secretHash },
-  ];
 }

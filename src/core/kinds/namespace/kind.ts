@@ -1,10 +1,10 @@
 import { DEFAULT_NAMESPACE } from '../../base/namespaces.ts';
 import type { ResourceRecord } from '../../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
-import { explainExcess, useOf } from '../../quotas/namespace-use.ts';
+import { explainExcess, servicesIn, useOf } from '../../quotas/namespace-use.ts';
 import type { ResourceKind } from '../kind.ts';
 import { namespaceColumns } from './columns.ts';
-import { findNamespace, servicesIn } from './rules.ts';
+import { findNamespace } from './rules.ts';
 import {
   type NamespaceSpec,
   type NamespaceView,

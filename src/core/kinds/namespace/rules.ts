@@ -9,10 +9,10 @@ import { scopeOfObject, scopeOfRun, scopeOfVolume } from '../../access/scopes.ts
 import { limits } from '../../base/limits/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf, shortKey, shortName } from '../../base/namespaces.ts';
 import { SITES } from '../../model/spec/sharing.ts';
-import type { ResourceRecord, ServiceRecord } from '../../orchestrator/state/records.ts';
+import type { ResourceRecord } from '../../orchestrator/state/records.ts';
 import { refuseRequest } from '../../orchestrator/state/request-handler.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
-import { explainExcess } from '../../quotas/namespace-use.ts';
+import { explainExcess, servicesIn } from '../../quotas/namespace-use.ts';
 import type { ResourceRules } from '../kind.ts';
 import { KindRecords } from '../records.ts';
 import { REFERENCE_FIELDS } from '../references.ts';
@@ -71,13 +71,6 @@ export function findNamespace(state: OrchestratorState, name: string): ResourceR
 
 export function rateLimitOf(state: OrchestratorState, name: string): NamespaceSpec['rateLimit'] {
   return (state.resource(KIND, name)?.spec as NamespaceSpec | undefined)?.rateLimit;
-}
-
-/** Without those that the parent has placed here. */
-export function servicesIn(state: OrchestratorState, namespace: string): ServiceRecord[] {
-  return [...state.services.values()].filter(
-    ({ key, owner }) => owner === 'user' && namespaceOf(key) === namespace,
-  );
 }
 
 /** What is in the namespace, such as `service web`. */

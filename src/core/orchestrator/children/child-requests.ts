@@ -1,12 +1,12 @@
 /** Requests for nodes and clusters. */
 
-import { isForEachPlace } from '../../../services/reconcile/core/places.ts';
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { forgetVolumesOf } from '../../../services/volumes/core/volume-requests.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { ok } from '../../base/result.ts';
 import { isTrustedLabel, TRUSTED_PREFIX } from '../../model/labels.ts';
+import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import { describeStateKind } from '../../model/spec/volume.ts';
 import { STOP_EVENT } from '../../model/views/views.ts';
 import { removeReplica, replicaNamed } from '../state/apply-replicas.ts';

@@ -4,13 +4,13 @@
  * list can be split at any version.
  */
 
-import { isForEachPlace } from '../../../services/reconcile/core/places.ts';
 import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
-import { replacedInstances } from '../../../services/rollouts/core/staging.ts';
+import { replacedInstances } from '../../../services/rollouts/core/versions.ts';
 import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { DesiredMessage, SentAssignment } from '../../model/messages/messages.ts';
+import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { type PlaceValues, withClusterValues } from '../../model/spec/templates.ts';
 import { hasLimitedCopies } from '../../quotas/allowed-copies.ts';

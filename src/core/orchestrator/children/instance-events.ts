@@ -1,10 +1,10 @@
 /** The events of an instance: it runs, it has failed, or it has to stop, and why. */
 
-import { isForEachPlace } from '../../../services/reconcile/core/places.ts';
 import { presentVersion } from '../../../services/rollouts/core/versions.ts';
 import { must, unreachable } from '../../base/assert.ts';
 import { isEqual } from '../../base/equal.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
+import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import { STOP_EVENT } from '../../model/views/views.ts';
 import type { OrchestratorContext } from '../context.ts';
 import { type Changes, withActor } from '../state/changes.ts';

@@ -9,7 +9,7 @@ import { formationReport } from '../../../features/micro-clouds/core/orchestrato
 import type { ClusterGossip } from '../../../features/micro-clouds/core/orchestrator/cluster-gossip.ts';
 import type { ParentReports } from '../../../features/tasks/core/parent-reports.ts';
 import { copiesForParent } from '../../../services/connections/core/used-services.ts';
-import { explainNoPlace, isForEachPlace } from '../../../services/reconcile/core/places.ts';
+import { explainNoPlace } from '../../../services/reconcile/core/places.ts';
 import { assignmentOf } from '../../../services/reconcile/core/services.ts';
 import {
   canProgress,
@@ -29,6 +29,7 @@ import { limits } from '../../base/limits/limits.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
 import { type InstanceReport, NO_ROOM, reportedReason } from '../../model/messages/messages.ts';
 import type { ContentsReport } from '../../model/messages/node-contents.ts';
+import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { isLackOfRoom } from '../../placement/explain.ts';
 import type { Candidate } from '../../placement/requirement.ts';

@@ -8,7 +8,6 @@ import { applyAudited } from '../../../features/audit/core/apply-audited.ts';
 import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
 import { passOrderOn } from '../../../services/live-migration/core/live-move-requests.ts';
 import { applyDecision } from '../../../services/reconcile/core/apply-decision.ts';
-import { replicasOf } from '../../../services/reconcile/core/places.ts';
 import {
   addService,
   changeSettings,
@@ -17,12 +16,12 @@ import {
   parentKey,
   specOfAssignment,
 } from '../../../services/reconcile/core/services.ts';
-import { clampReplicas } from '../../../services/self-organising/core/apply-users.ts';
 import { recordVolumes, takeKnownVolumes } from '../../../services/volumes/core/volume-ids.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { SentAssignment } from '../../model/messages/messages.ts';
 import type { ClientRequest } from '../../model/requests.ts';
+import { clampReplicas, replicasOf } from '../../model/spec/replica-count.ts';
 import { changeOf, isSameProgram } from '../../model/spec/spec-change.ts';
 import { applyCleanupStep } from '../children/cleanup.ts';
 import type { CommandHandler, CommandHandlers } from '../feature.ts';

@@ -276,3 +276,8 @@ export interface RememberedRequest {
     | { readonly ok: true; readonly value: RequestOutcome }
     | { readonly ok: false; readonly error: RequestRefusal };
 }
+
+/** In a cluster, its own service `web` and the parent's `web` are different services. */
+export function nameWithOwner(service: ServiceRecord): string {
+  return `${service.owner}/${service.service}`;
+}

@@ -38,6 +38,7 @@ import {
   assignedVersion,
   type ChildState,
   type InstanceRecord,
+  nameWithOwner,
   type ParentVersion,
   type RememberedRequest,
   type ResourceRecord,
@@ -375,11 +376,6 @@ export class OrchestratorState {
     this.#moving.clear();
     this.decisions = new DecisionChain(this.hash);
   }
-}
-
-/** In a cluster, its own service `web` and the parent's `web` are different services. */
-export function nameWithOwner(service: ServiceRecord): string {
-  return `${service.owner}/${service.service}`;
 }
 
 function addTo<T>(index: Map<string, Set<T>>, key: string, one: T): void {

@@ -2,7 +2,6 @@
 
 import type { ScalingStatus } from '../../../features/micro-clouds/core/orchestrator/scaling-watch.ts';
 import type { PublishedPorts } from '../../../services/connections/core/published-ports.ts';
-import { isForEachPlace } from '../../../services/reconcile/core/places.ts';
 import { parentKey } from '../../../services/reconcile/core/services.ts';
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
@@ -10,6 +9,7 @@ import { nameOfUser } from '../../access/access-index.ts';
 import { must } from '../../base/assert.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
+import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import type { ChildView, InstanceView, RefusalView, TokenView } from '../../model/views/views.ts';
 import { summariseRefusals } from '../../placement/explain.ts';
 import { accessIndexOf } from '../access/access-state.ts';

@@ -6,6 +6,7 @@
  *  U5. Services that are joined by `near`, and run nowhere, get their places together, or none of
  *      them gets one.
  */
+
 import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
@@ -18,7 +19,8 @@ import type {
   MigrationTarget,
   ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
-import { nameWithOwner, type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
+import { type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import type { DemandCache } from '../../scheduling/core/demands.ts';
 import {

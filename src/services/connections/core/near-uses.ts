@@ -1,11 +1,13 @@
 /** Which services have to be near which others, and which children are near enough. */
+
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { Nearness } from '../../../core/model/spec/nearness.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import { nameWithOwner, type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
+import { type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 
 /** A service that another one uses with `near`. `service`: see `nameWithOwner`. */

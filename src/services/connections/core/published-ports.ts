@@ -5,17 +5,18 @@
  *
  *  U6. A cluster connects its users only with services that its parent has told it to publish.
  */
+
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { ABOVE } from '../../../core/model/messages/connections.ts';
 import type { OpenPort, PortFailure, PublishedPort } from '../../../core/model/spec/publish.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { withoutChanges } from '../../../core/orchestrator/children/desired.ts';
 import type { ObservedChild } from '../../../core/orchestrator/children/observed-child.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { isForEachPlace } from '../../reconcile/core/places.ts';
 import { PublishedAddresses } from './published-addresses.ts';
 import { instancesOfOwnSite } from './site-scope.ts';
 

@@ -5,10 +5,11 @@
  *  U7. A connection to such a service reaches only an instance at the site where it starts, unless
  *      it has `scope: anywhere`. This depends on the spec, never on which instances exist.
  */
+
 import type { ConnectionScope } from '../../../core/model/messages/connections.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { isForEachPlace } from '../../reconcile/core/places.ts';
 
 export function staysInSite(
   { generation, specs }: ServiceRecord,

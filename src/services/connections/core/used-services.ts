@@ -5,6 +5,7 @@
  *  U1. An instance gets a connection only with a service that its own service declares to use.
  *  U8. A cluster's own services reach only what the owner shares with sites, or what runs there.
  */
+
 import { levelOf } from '../../../core/base/ids.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
@@ -14,13 +15,13 @@ import {
   type ConnectionScope,
   type ServiceTarget,
 } from '../../../core/model/messages/connections.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { isSharedWithSites, SITES } from '../../../core/model/spec/sharing.ts';
 import { isSharedWith } from '../../../core/orchestrator/access/namespace-borders.ts';
 import { isSilent } from '../../../core/orchestrator/children/failure-detection.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { isForEachPlace } from '../../reconcile/core/places.ts';
 import { assignmentOf, parentKey } from '../../reconcile/core/services.ts';
 import { instancesOfOwnSite, isAtSiteOf, isNode, staysInSite } from './site-scope.ts';
 

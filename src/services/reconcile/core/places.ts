@@ -12,6 +12,7 @@
 import { hasUnknownNodes } from '../../../core/capacity/summaries.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
+import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { nameOfVariant } from '../../../core/model/spec/variant-schema.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
@@ -28,9 +29,6 @@ import { isRecreating } from '../../rollouts/core/update-progress.ts';
 import type { PlacementDemand } from '../../scheduling/core/demands.ts';
 import type { ServicePlan } from './service-plan.ts';
 
-/** Stands for all nodes of this orchestrator. No child has this name. */
-export const OWN_NODES = '';
-
 /**
  * The places that `placement` may select. An existing instance stays at each of them (Q3).
  *  - `open`: the place needs an instance.
@@ -43,15 +41,6 @@ export type Places = ReadonlyMap<string, PlaceState>;
 
 /** Of the states of several nodes, the first one in this list counts. */
 const PLACE_STATES = ['open', 'closed', 'unknown'] as const;
-
-export function isForEachPlace(spec: ServiceSpec): boolean {
-  return typeof spec.replicas === 'string';
-}
-
-/** 0 if the service has an instance for each place instead of a number. */
-export function replicasOf({ replicas }: ServiceSpec): number {
-  return typeof replicas === 'number' ? replicas : 0;
-}
 
 /**
  * The only place where the instance may run. Undefined: any child. An instance from when the

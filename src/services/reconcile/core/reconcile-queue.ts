@@ -6,6 +6,7 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
@@ -22,7 +23,6 @@ import type { ModuleScores } from '../../scheduling/core/module-scores.ts';
 import type { PlacementRequest, PlacementResult, Placer } from '../../scheduling/core/placer.ts';
 import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.ts';
-import { isForEachPlace } from './places.ts';
 import { reconcileService } from './reconcile.ts';
 
 /**

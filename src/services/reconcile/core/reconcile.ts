@@ -26,6 +26,7 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
+import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { hasState } from '../../../core/model/spec/volume.ts';
 import { isSilent, lostAfterMs } from '../../../core/orchestrator/children/failure-detection.ts';
 import { outageGraceMs } from '../../../core/orchestrator/children/outages.ts';
@@ -50,7 +51,7 @@ import {
 } from '../../rollouts/core/update-progress.ts';
 import { organiseForUsers } from '../../self-organising/core/self-organisation.ts';
 import { hasVolumes, isStateful, unusedVolumes } from '../../volumes/core/volumes.ts';
-import { isForEachPlace, matchPlaces, OWN_NODES } from './places.ts';
+import { matchPlaces } from './places.ts';
 import { type ReconcileContext, ServicePlan } from './service-plan.ts';
 
 export function reconcileService(service: ServiceRecord, context: ReconcileContext): Decision[] {

@@ -2,8 +2,10 @@
  * The decisions about one service in one round, as reconcile.ts makes them: what was decided so
  * far, and what the instances will be if all of it is committed.
  */
+
 import { must } from '../../../core/base/assert.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
+import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { PlacementFacts } from '../../../core/model/views/decisions.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
@@ -24,7 +26,7 @@ import { positionOfInstance } from '../../self-organising/core/destinations.ts';
 import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
-import { OWN_NODES, type Places, placeOfInstance } from './places.ts';
+import { type Places, placeOfInstance } from './places.ts';
 
 export interface ReconcileContext {
   readonly state: OrchestratorState;

@@ -6,6 +6,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { ok } from '../../../core/base/result.ts';
 import { CANCELLED } from '../../../core/model/messages/live-migration.ts';
+import { clampReplicas, replicasOf } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { describeStateKind, hasState } from '../../../core/model/spec/volume.ts';
 import {
@@ -32,10 +33,8 @@ import {
   liveMoveObstacle,
 } from '../../live-migration/core/live-move-requests.ts';
 import { noteVersion } from '../../rollouts/core/versions.ts';
-import { clampReplicas } from '../../self-organising/core/apply-users.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { explainMissing, missingContents, resourcesUsedBy } from './contents.ts';
-import { replicasOf } from './places.ts';
 import { retainVolumes, takeVolumes } from './projects.ts';
 import { addService, changeService, finishService, markDeleting } from './services.ts';
 

@@ -3,6 +3,7 @@
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { withRelativeNames } from '../../../core/kinds/references.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changedFields } from '../../../core/model/spec/spec-change.ts';
 import { bootNamesOf } from '../../../core/model/spec/vm.ts';
@@ -16,7 +17,7 @@ import { stateOf, type ViewContext } from '../../../core/orchestrator/views/view
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { lastWorking, presentVersion, specOf } from '../../rollouts/core/versions.ts';
 import { isUpdatingCopies } from '../../self-organising/core/copy-updates.ts';
-import { explainNoPlace, isForEachPlace } from './places.ts';
+import { explainNoPlace } from './places.ts';
 
 export function serviceView(service: ServiceRecord, context: ViewContext): ServiceView {
   const instances = context.state.instancesOf(service.key);

@@ -5,6 +5,7 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { replicasOf } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changeOf } from '../../../core/model/spec/spec-change.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
@@ -16,7 +17,6 @@ import {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { addVersion, dropUnusedSpecs, presentVersion } from '../../rollouts/core/versions.ts';
 import { withContents } from './contents.ts';
-import { replicasOf } from './places.ts';
 
 export function parentKey(assignmentId: string): string {
   return `parent:${assignmentId}`;

@@ -2,11 +2,13 @@
  * Whether a child can start instances now. Availability decides when a rollout continues, and never
  * where a service belongs (ADR 0048).
  */
+
 import { must } from '../../../core/base/assert.ts';
+import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { OWN_NODES, placeOfInstance } from '../../reconcile/core/places.ts';
+import { placeOfInstance } from '../../reconcile/core/places.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 
 type AvailabilityContext = Pick<ViewContext, 'observations' | 'state'>;

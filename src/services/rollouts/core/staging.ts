@@ -6,25 +6,12 @@
  * Invariant:
  *  R11. An update stops a placed instance only when its successor is ready or staged.
  */
+
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
-import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { isRecreating, recreatedInstances } from './update-progress.ts';
-
-/**
- * The instance that this one replaces, also while it is stopping. In a cluster, the replaced
- * instance of the parent is another service, which has two instances while it moves.
- */
-export function replacedInstances(
-  state: OrchestratorState,
-  { replaces, service }: InstanceRecord,
-): readonly InstanceRecord[] {
-  const old = state.instances.get(replaces ?? '');
-  if (old) return [old];
-  const key = state.services.get(service)?.replaces;
-  return key === undefined ? [] : state.instancesOf(key);
-}
+import { replacedInstances } from './versions.ts';
 
 /** Places an instance that has no child, if necessary in the place of the one that it replaces. */
 export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void {

@@ -2,6 +2,7 @@
  * The steps of an update: which instances are replaced now, and whether the new version works. R1
  * to R8 are explained in reconcile.ts.
  */
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { isSamePlace, isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import type {
   InstanceRecord,
@@ -9,7 +10,6 @@ import type {
   StopReason,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { isForEachPlace } from '../../reconcile/core/places.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canUpdateCopies } from '../../self-organising/core/copy-updates.ts';
 import { lastWorking, presentVersion, versionOf } from './versions.ts';

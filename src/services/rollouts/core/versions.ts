@@ -2,24 +2,29 @@
  * The versions of a service. Each change of its program makes one (`generation`), and the numbers
  * only grow. To return to an earlier version means to use its spec again in a new one.
  */
+
 import { must } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
+import {
+  clampReplicas,
+  isForEachPlace,
+  replicasOf,
+} from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changeOf } from '../../../core/model/spec/spec-change.ts';
 import { writeSpec } from '../../../core/model/spec/stored-spec.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type {
+  InstanceRecord,
   ServiceRecord,
   VersionCause,
   VersionRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { missingContents, withoutUnshared } from '../../reconcile/core/contents.ts';
-import { isForEachPlace, replicasOf } from '../../reconcile/core/places.ts';
-import { clampReplicas } from '../../self-organising/core/apply-users.ts';
 
 interface NewVersion {
   readonly spec: ServiceSpec;
@@ -181,4 +186,18 @@ export function dropUnusedSpecs(state: OrchestratorState, service: ServiceRecord
   for (const { generation } of service.versions ?? []) used.add(generation);
   for (const generation of service.specs.keys())
     if (!used.has(generation)) service.specs.delete(generation);
+}
+
+/**
+ * The instance that this one replaces, also while it is stopping. In a cluster, the replaced
+ * instance of the parent is another service, which has two instances while it moves.
+ */
+export function replacedInstances(
+  state: OrchestratorState,
+  { replaces, service }: InstanceRecord,
+): readonly InstanceRecord[] {
+  const old = state.instances.get(replaces ?? '');
+  if (old) return [old];
+  const key = state.services.get(service)?.replaces;
+  return key === undefined ? [] : state.instancesOf(key);
 }

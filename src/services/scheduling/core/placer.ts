@@ -5,10 +5,12 @@
  *  B2. The same facts lead to the same choice. Ties are settled by a hash of the demand, and not by
  *      what was ranked before.
  */
+
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { release } from '../../../core/capacity/reserve.ts';
 import { requirementOf } from '../../../core/capacity/vectors.ts';
 import { NO_ROOM } from '../../../core/model/messages/messages.ts';
+import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { PlacementPolicyName, ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { PlacementFacts } from '../../../core/model/views/decisions.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
@@ -19,7 +21,8 @@ import type {
   InstanceRecord,
   ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
-import { nameWithOwner, type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
+import { type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import { isLackOfRoom, suitsAvailableNode } from '../../../core/placement/explain.ts';
 import { POLICIES } from '../../../core/placement/policies.ts';
@@ -29,7 +32,7 @@ import { checkSatisfiable } from '../../../core/placement/satisfiable.ts';
 import { refusalsOf } from '../../../core/placement/scoring.ts';
 import { NearPlaces, type NearRequest } from '../../connections/core/near-places.ts';
 import type { DistantChildren } from '../../connections/core/near-uses.ts';
-import { OWN_NODES, PlaceFinder, type Places } from '../../reconcile/core/places.ts';
+import { PlaceFinder, type Places } from '../../reconcile/core/places.ts';
 import { VolumePlacer } from '../../volumes/core/volume-placer.ts';
 import { Candidates } from './candidates.ts';
 import { DemandCache, type PlacementDemand } from './demands.ts';

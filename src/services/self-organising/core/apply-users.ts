@@ -1,7 +1,6 @@
 /** Applies the decisions about the users of a self-organising service (self-organisation.ts). */
 import { must, unreachable } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import type { SelfOrganising } from '../../../core/model/spec/self-organising.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import {
@@ -107,9 +106,4 @@ export function redirectUsers(
     return successor ? { ...move, to: successor.id } : [];
   });
   service.moves = moves.length > 0 ? moves : undefined;
-}
-
-/** The number of instances from `min` to `max` that is nearest to `replicas`. */
-export function clampReplicas({ max, min }: SelfOrganising, replicas: number): number {
-  return Math.min(Math.max(replicas, min), max);
 }

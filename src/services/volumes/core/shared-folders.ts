@@ -5,6 +5,7 @@
  *  R10. An instance without data of its own goes to a child where its host folders have been
  *       written. If there is none yet, it joins the services that share a folder with it.
  */
+
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import {
   hostFoldersOf,
@@ -16,7 +17,8 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { hasState } from '../../../core/model/spec/volume.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import { nameWithOwner, type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
+import { type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { type GivenPlace, hasVolumes, ownerOf, WAITS_FOR_VOLUMES } from './volumes.ts';
 
 /** The children where an instance may run. Empty: any child. */

@@ -4,6 +4,7 @@
  *  R12. No instance gets a new volume in the place of one that has been used, unless an operator
  *       has accepted the loss, deleted the volume or removed its child.
  */
+
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok } from '../../../core/base/result.ts';
@@ -13,6 +14,7 @@ import {
   type VolumeReport,
 } from '../../../core/model/messages/volume-ids.ts';
 import { hostFoldersOf } from '../../../core/model/spec/host-folders.ts';
+import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {
   hasState,
@@ -30,7 +32,6 @@ import {
 } from '../../../core/orchestrator/state/request-handler.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Demand } from '../../../core/placement/requirement.ts';
-import { OWN_NODES } from '../../reconcile/core/places.ts';
 import { assignmentOf, reviseAssignment } from '../../reconcile/core/services.ts';
 import { mergeReports, type VolumeRecord } from './volume-id-table.ts';
 import { servicesOf } from './volume-requests.ts';

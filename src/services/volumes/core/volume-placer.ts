@@ -3,12 +3,12 @@
 import { must } from '../../../core/base/assert.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { hostFoldersOf } from '../../../core/model/spec/host-folders.ts';
+import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { explainPermanently } from '../../../core/placement/explain.ts';
 import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
-import { OWN_NODES } from '../../reconcile/core/places.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
 import { type FolderHomes, findFolderHomes } from './shared-folders.ts';
 import { findAwaitedVolumes, mayAwaitVolumes } from './volume-ids.ts';

@@ -1,6 +1,8 @@
 /** What operators see of volumes, and how they delete them. */
+
 import { ok, type Result } from '../../../core/base/result.ts';
 import type { RequestRefusal } from '../../../core/model/requests.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { HOST_FOLDERS, volumeOwner } from '../../../core/model/spec/volume.ts';
 import type { VolumeView } from '../../../core/model/views/views.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
@@ -14,7 +16,6 @@ import {
   refuseRequest,
 } from '../../../core/orchestrator/state/request-handler.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { isForEachPlace } from '../../reconcile/core/places.ts';
 import { assignmentOf } from '../../reconcile/core/services.ts';
 import { hasVolumes, ownerOf, usedVolumesOf } from './volumes.ts';
 

@@ -9,6 +9,7 @@
 import { assert, must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { hostFoldersOf, writableFoldersOf } from '../../../core/model/spec/host-folders.ts';
+import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {
   hasState,
@@ -25,8 +26,7 @@ import type {
   VolumeSet,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { OWN_NODES } from '../../reconcile/core/places.ts';
-import { replacedInstances } from '../../rollouts/core/staging.ts';
+import { replacedInstances } from '../../rollouts/core/versions.ts';
 import { VolumeIdTable } from './volume-id-table.ts';
 
 const FOLDERS_MAX = limits.mounts * limits.variants;
