@@ -27,7 +27,7 @@ import { newAgent } from '../node-machine.ts';
 import { machineName } from '../uplink-end.ts';
 import type { Box } from './box.ts';
 import { joinRequests, SOFTWARE } from './joining.ts';
-import { type ShopWorld } from './shop-world.ts';
+import type { ShopWorld } from './shop-world.ts';
 import { ROOT } from './site.ts';
 
 /** What a box does, as its data directory says. */

@@ -10,7 +10,7 @@ import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import { type BoxPart, BoxProcess } from './box-process.ts';
 import { SOFTWARE } from './joining.ts';
 import { ShopHost } from './shop-host.ts';
-import { type ShopWorld } from './shop-world.ts';
+import type { ShopWorld } from './shop-world.ts';
 import { Cable, type Site } from './site.ts';
 import { VolumeDisk } from './volume-disk.ts';
 
