@@ -83,7 +83,7 @@ const rules: Readonly<Record<string, Rule>> = {
     node: true,
   },
   api: {
-    modules: [...MODEL, 'ports', 'formats', 'io'],
+    modules: [...MODEL, 'core/orchestrator', 'ports', 'formats', 'io'],
     packages: ['zod/mini', 'fastify', '@fastify/swagger', 'fastify-type-provider-zod'],
     node: true,
   },
@@ -227,8 +227,8 @@ function forbiddenImports(
     .filter(({ ours, target }) => {
       if (!ours) return target.startsWith('node:') ? !rule.node : !rule.packages.includes(target);
       const imported = moduleOf(target);
-      // The test of feature imports names each exception, so the pure ones need no rule here.
-      if (imported === 'core/feature' && featureOf(target) !== undefined) return false;
+      // Every layer may use the pure feature lists. Another test limits direct imports.
+      if (imported === 'core/feature' && target.startsWith('src/features/')) return false;
       return (
         imported !== module &&
         !rule.modules.some((allowed) => imported === allowed || imported.startsWith(`${allowed}/`))

@@ -25,6 +25,7 @@ import type { ClientRequest } from '../../core/model/requests.ts';
 import type { ReadingSubject } from '../../core/model/views/readings-view.ts';
 import type { RebalanceRequest } from '../../core/model/views/rebalance.ts';
 import type { StatusView, ViewChange } from '../../core/model/views/views.ts';
+import { definitionOf } from '../../core/orchestrator/requests/requests.ts';
 import type { BlobAccess } from '../../features/artifacts/api/blob-access.ts';
 import type { Sender } from '../../features/audit/core/schema.ts';
 import type { RunSelection } from '../../features/tasks/core/run-view.ts';
@@ -34,7 +35,7 @@ import { type ChildCall, callChild } from '../child-api.ts';
 import { refusalError } from '../errors.ts';
 import { forwardingHeaders } from './forwarding.ts';
 import { Listings, viewsOf } from './listings.ts';
-import { checkPermission, needsOf, scopeOfResource } from './needs.ts';
+import { checkPermission, scopeOfResource } from './needs.ts';
 import {
   seesChild,
   seesEvent,
@@ -286,7 +287,8 @@ export class UserBackend implements Omit<Backend, Internal> {
 
   /** For a route that submits all of its requests or none. */
   checkRequest(request: ClientRequest): void {
-    for (const need of needsOf(request)) checkPermission(this.principal, ...need);
+    for (const need of definitionOf(request).needs(request))
+      checkPermission(this.principal, ...need);
     if (request.type === 'removeChild' && this.#isReplica(request.child))
       checkPermission(this.principal, 'system.write');
     const refusal = this.#backend.refuseEscalation(this.principal, request);

@@ -6,7 +6,7 @@
 
 import type * as z from 'zod/mini';
 import type { Permission } from '../access/permissions.ts';
-import type { ClientRequest } from '../model/requests.ts';
+import type { ClientRequest, RequestRefusal } from '../model/requests.ts';
 import type { SecretCipher } from '../model/spec/secrets.ts';
 import type { ResourceView } from '../model/views/views.ts';
 import type { Changes, RequestAnswer } from '../orchestrator/state/changes.ts';
@@ -105,5 +105,10 @@ export interface ResourceRules<Spec = unknown> {
     atMs: number,
     changes: Changes,
   ): RequestAnswer;
+  /** For kinds that count against a quota: returns a refusal if applying would exceed it. */
+  quota?(
+    state: OrchestratorState,
+    declaration: Declaration<Spec> & Pick<ResourceRecord, 'folderBytes'>,
+  ): RequestRefusal | null;
   delete(state: OrchestratorState, name: string, atMs: number, changes: Changes): RequestAnswer;
 }

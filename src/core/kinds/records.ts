@@ -1,9 +1,9 @@
 /** The steps that the rules of most kinds share: compare, count, store and remove a record. */
 import { isEqual } from '../base/equal.ts';
 import { ok } from '../base/result.ts';
+import { refuseRequest } from '../orchestrator/requests/request-handler.ts';
 import type { Changes, RequestAnswer } from '../orchestrator/state/changes.ts';
 import type { ResourceRecord } from '../orchestrator/state/records.ts';
-import { refuseRequest } from '../orchestrator/state/request-handler.ts';
 import type { OrchestratorState } from '../orchestrator/state/state.ts';
 
 type Declared = Pick<ResourceRecord, 'labels' | 'name' | 'spec'>;

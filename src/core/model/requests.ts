@@ -1,24 +1,14 @@
 /** The requests that change the state of an orchestrator, in the form of its state machine. */
-import type { RecordedAction } from '../../features/audit/core/schema.ts';
-import type { TaskWork } from '../../features/tasks/core/task-messages.ts';
+import type { FeatureRequest } from '../../features/requests.ts';
 import type { ErrorCode, ErrorDetail } from './errors.ts';
 import type { LabelChanges } from './labels.ts';
 import type { ChildKind } from './messages/membership.ts';
-import type { ObjectValue } from './object.ts';
 import type { Position, ServiceSpec } from './spec/service.ts';
 import type { TokenRole } from './token.ts';
 import type { ReplicaAnnouncement, ReplicaRole } from './views/replicas.ts';
 
-/** `id` is chosen by the client. If there is such a run, the request does nothing. */
-export interface RunRequest {
-  readonly id: string;
-  /** Without `work`, it is that of a declared task. `work`: its place in `works`. */
-  readonly name: string;
-  readonly work?: number | undefined;
-  readonly parameters?: Readonly<Record<string, string>> | undefined;
-}
-
 export type ClientRequest =
+  | FeatureRequest
   /** Creates or changes the service. Without a difference, nothing happens. */
   | {
       readonly type: 'applyService';
@@ -37,15 +27,6 @@ export type ClientRequest =
       readonly spec: unknown;
       /** Of an Artifact that is a folder: the size of its files, as the orchestrator has them. */
       readonly folderBytes?: number | undefined;
-    }
-  /** Several topologies, which are changed together. */
-  | {
-      readonly type: 'applyTopologies';
-      readonly items: readonly {
-        readonly name: string;
-        readonly labels: Readonly<Record<string, string>>;
-        readonly spec: unknown;
-      }[];
     }
   | {
       readonly type: 'deleteResource';
@@ -138,52 +119,6 @@ export type ClientRequest =
       readonly tokenId: string;
       readonly secretHash: string;
     }
-  /** The canaries of a topology replace its other clusters. */
-  | { readonly type: 'promoteTopology'; readonly name: string }
-  /** The canaries of a topology end. */
-  | { readonly type: 'revertTopology'; readonly name: string }
-  /**
-   * Deletes a topology with its clusters, as `deleteResource` does. `stopsWork`: their instances
-   * stop at once, also if no other place has room. `isForced`: also those of the clusters' own
-   * users.
-   */
-  | {
-      readonly type: 'dissolveTopology';
-      readonly name: string;
-      readonly stopsWork: boolean;
-      readonly isForced: boolean;
-    }
-  /** Deletes a topology, and keeps its clusters. */
-  | { readonly type: 'orphanTopology'; readonly name: string }
-  /** A free node has started the orchestrator of the cluster that it was to found. */
-  | {
-      readonly type: 'foundCluster';
-      readonly node: string;
-      /** The number with which the cluster began. */
-      readonly number: number;
-      readonly url: string;
-      readonly caFingerprint: string;
-      readonly publicKeyFingerprint: string;
-    }
-  /** A free node cannot do its part in a formation. */
-  | {
-      readonly type: 'reportFormationProblem';
-      readonly node: string;
-      readonly number: number;
-      readonly reason: string;
-    }
-  /** Runs tasks, all or none of them. */
-  | {
-      readonly type: 'submitRuns';
-      readonly works: readonly TaskWork[];
-      readonly runs: readonly RunRequest[];
-    }
-  | { readonly type: 'cancelRun'; readonly id: string }
-  /** Sets objects, all or none of them. */
-  | { readonly type: 'setObjects'; readonly objects: readonly ObjectValue[] }
-  | { readonly type: 'deleteObjects'; readonly pattern: string }
-  /** Only adds a record to the audit trail, for an action outside the log such as `exec`. */
-  | ({ readonly type: 'recordAction' } & RecordedAction)
   /** Sets the desired role of the replica on this node. */
   | { readonly type: 'setReplicaRole'; readonly name: string; readonly role: ReplicaRole }
   /** What a replica announces of itself. */

@@ -16,7 +16,7 @@ import { refuseEscalation } from '../../core/orchestrator/access/escalation.ts';
 import { refuseHostAccess } from '../../core/orchestrator/access/host-requests.ts';
 import { checkToken, type TokenRefusal } from '../../core/orchestrator/children/admission.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
-import { refuseRequest } from '../../core/orchestrator/state/request-handler.ts';
+import { refuseRequest } from '../../core/orchestrator/requests/request-handler.ts';
 import { tokenViews } from '../../core/orchestrator/views/views.ts';
 import type { Clock } from '../../ports/clock.ts';
 

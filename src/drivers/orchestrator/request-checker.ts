@@ -10,13 +10,12 @@ import type { SecretCipher } from '../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { ChildView } from '../../core/model/views/views.ts';
 import { refuseLastAdministrator } from '../../core/orchestrator/access/administrators.ts';
+import { findRefusal } from '../../core/orchestrator/requests/requests.ts';
 import { stateOf } from '../../core/orchestrator/views/views.ts';
-import { findQuotaRefusal } from '../../core/quotas/check-request.ts';
 import { clustersWithOwnServices } from '../../features/micro-clouds/core/orchestrator/child-formations.ts';
 import type { DeclaredTask, TaskSchedule } from '../../features/tasks/core/task.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { certificateProblems } from '../../services/connections/node/certificate-check.ts';
-import { findProjectConflict } from '../../services/reconcile/core/projects.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
 
 export interface ArtifactChecker {
@@ -73,7 +72,7 @@ export class RequestChecker {
       return refused({ code: 'disk_full', what, details: [] });
     }
     const { state } = this.#components.driver.core;
-    const refusal = findProjectConflict(state, request) ?? findQuotaRefusal(state, request);
+    const refusal = findRefusal(state, request);
     if (refusal !== null) return refused(refusal);
     if (request.type === 'migrateInstance')
       return this.#checkRunning(request) ?? this.#checkTarget(request);

@@ -4,7 +4,7 @@ import type { OidcComponents } from '../../adapters/oidc/provider-keys.ts';
 import type { Result } from '../../core/base/result.ts';
 import { isIdToken, type OidcSettings, type OidcUser } from '../../core/model/oidc.ts';
 import type { RequestRefusal } from '../../core/model/requests.ts';
-import { refuseRequest } from '../../core/orchestrator/state/request-handler.ts';
+import { refuseRequest } from '../../core/orchestrator/requests/request-handler.ts';
 
 export class Logins {
   readonly #components: OidcComponents;

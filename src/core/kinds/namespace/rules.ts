@@ -9,8 +9,8 @@ import { scopeOfObject, scopeOfRun, scopeOfVolume } from '../../access/scopes.ts
 import { limits } from '../../base/limits/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf, shortKey, shortName } from '../../base/namespaces.ts';
 import { SITES } from '../../model/spec/sharing.ts';
+import { refuseRequest } from '../../orchestrator/requests/request-handler.ts';
 import type { ResourceRecord } from '../../orchestrator/state/records.ts';
-import { refuseRequest } from '../../orchestrator/state/request-handler.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import { explainExcess, servicesIn } from '../../quotas/namespace-use.ts';
 import type { ResourceRules } from '../kind.ts';

@@ -3,7 +3,7 @@ import { firstOf } from '../../access/access-index.ts';
 import { DEFAULT_NAMESPACE } from '../../base/namespaces.ts';
 import { bindingsIn, permissionsOfRole } from '../../orchestrator/access/access-state.ts';
 import { refuseLastAdministrator } from '../../orchestrator/access/administrators.ts';
-import { refuseRequest } from '../../orchestrator/state/request-handler.ts';
+import { refuseRequest } from '../../orchestrator/requests/request-handler.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import { bindingRecords } from '../access-records.ts';
 import type { ResourceRules } from '../kind.ts';

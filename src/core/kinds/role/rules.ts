@@ -1,7 +1,7 @@
 /** Applies and deletes roles. The built-in roles have no record. */
 import { BUILT_IN_ROLES } from '../../access/permissions.ts';
 import { bindingsIn } from '../../orchestrator/access/access-state.ts';
-import { refuseRequest } from '../../orchestrator/state/request-handler.ts';
+import { refuseRequest } from '../../orchestrator/requests/request-handler.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import { roleRecords } from '../access-records.ts';
 import type { ResourceRules } from '../kind.ts';

@@ -7,7 +7,7 @@
  */
 import type { RoleBindingSpec } from '../../kinds/role-binding/schema.ts';
 import { hasExpired } from '../../model/token.ts';
-import { refuseRequest } from '../state/request-handler.ts';
+import { refuseRequest } from '../requests/request-handler.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { bindingsIn } from './access-state.ts';
 

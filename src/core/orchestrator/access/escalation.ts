@@ -14,7 +14,7 @@ import type { RoleBindingSpec } from '../../kinds/role-binding/schema.ts';
 import type { TokenRecord } from '../../model/messages/membership.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
 import type { TokenRole } from '../../model/token.ts';
-import type { RequestOf } from '../state/request-handler.ts';
+import type { RequestOf } from '../requests/request-handler.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { accessIndexOf, bindingEntryOf } from './access-state.ts';
 

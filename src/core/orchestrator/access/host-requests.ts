@@ -29,8 +29,8 @@ import type { NamespaceSpec } from '../../kinds/namespace/schema.ts';
 import type { HostAllowance } from '../../model/host-allowance.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
+import type { RequestOf } from '../requests/request-handler.ts';
 import type { ServiceRecord } from '../state/records.ts';
-import type { RequestOf } from '../state/request-handler.ts';
 import type { OrchestratorState } from '../state/state.ts';
 
 /** A program that a request starts, changes or enters. */

@@ -3,8 +3,8 @@ import { limits } from '../../base/limits/limits.ts';
 import { ok } from '../../base/result.ts';
 import type { TokenRecord } from '../../model/messages/membership.ts';
 import { hasExpired } from '../../model/token.ts';
+import { type RequestHandler, refuseRequest } from '../requests/request-handler.ts';
 import type { Changes } from '../state/changes.ts';
-import { type RequestHandler, refuseRequest } from '../state/request-handler.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { refuseLastAdministrator } from './administrators.ts';
 

@@ -5,9 +5,9 @@
 import { expect, test } from 'vitest';
 import { PROTOCOL_VERSION } from '../../model/protocol-version.ts';
 import type { ClientRequest } from '../../model/requests.ts';
+import { sinceOfRequest } from '../requests/requests.ts';
 import { apply } from '../state/apply.ts';
 import { TestOrchestrator, web } from '../testing/site.ts';
-import { sinceOfRequest } from './request-since.ts';
 
 const CONFIG = {
   type: 'applyResource',

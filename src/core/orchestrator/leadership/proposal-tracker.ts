@@ -10,9 +10,9 @@ import { isEqual } from '../../base/equal.ts';
 import type { OrchestratorContext } from '../context.ts';
 import type { OrchestratorInput } from '../contract.ts';
 import type { ParentSession } from '../parent/parent-session.ts';
+import { sinceOfRequest } from '../requests/requests.ts';
 import type { RequestAnswer } from '../state/changes.ts';
 import { type Command, encodeCommand } from '../state/commands.ts';
-import { sinceOfRequest } from './request-since.ts';
 
 type ReceivedRequest = Extract<OrchestratorInput, { type: 'requestReceived' }>;
 

@@ -12,9 +12,9 @@ import { ok } from '../../base/result.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
 import { admitReplica, findToken, storeToken } from '../children/admission.ts';
 import { addChild } from '../children/children.ts';
+import { type RequestHandler, refuseRequest } from '../requests/request-handler.ts';
 import type { Changes, RequestAnswer } from './changes.ts';
 import type { Command } from './commands.ts';
-import { type RequestHandler, refuseRequest } from './request-handler.ts';
 import type { OrchestratorState } from './state.ts';
 
 /**

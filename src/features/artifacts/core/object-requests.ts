@@ -6,7 +6,7 @@ import { ok } from '../../../core/base/result.ts';
 import {
   type RequestHandler,
   refuseRequest,
-} from '../../../core/orchestrator/state/request-handler.ts';
+} from '../../../core/orchestrator/requests/request-handler.ts';
 
 /** All of them, or none. */
 export const setObjects: RequestHandler<'setObjects'> = (state, { objects }, _changes, atMs) => {

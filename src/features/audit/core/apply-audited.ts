@@ -1,12 +1,12 @@
 /** Adds the records for a request to the audit trail, while its entry of the log is applied. */
 
 import type { ClientRequest } from '../../../core/model/requests.ts';
+import { definitionOf } from '../../../core/orchestrator/requests/requests.ts';
 import type { RequestAnswer } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { AuditTip } from './audit-trail.ts';
 import { differenceOf, shortened } from './difference.ts';
 import type { Sender } from './schema.ts';
-import { actionsOf } from './subjects.ts';
 
 /** What an entry of the log says for the audit trail. */
 export interface AuditFacts {
@@ -38,7 +38,7 @@ export function applyAudited(
   run: () => RequestAnswer,
 ): RequestAnswer {
   if (tip) state.audit.witness(tip, state.firstEpoch);
-  const actions = actionsOf(request);
+  const actions = [definitionOf(request).audit(request)].flat();
   const before = actions.map(({ read }) => read?.(state));
   const answer = run();
   if (!answer.ok) return answer;

@@ -13,6 +13,11 @@ import {
   findTakenPort,
   findUnshared,
 } from '../../../core/orchestrator/access/namespace-borders.ts';
+import {
+  type RequestHandler,
+  type RequestOf,
+  refuseRequest,
+} from '../../../core/orchestrator/requests/request-handler.ts';
 import type { Changes, RequestAnswer } from '../../../core/orchestrator/state/changes.ts';
 import {
   describeTarget,
@@ -21,11 +26,6 @@ import {
   MOVE_TIMEOUT_MS,
   type ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
-import {
-  type RequestHandler,
-  type RequestOf,
-  refuseRequest,
-} from '../../../core/orchestrator/state/request-handler.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import {
   cancelTransfer,

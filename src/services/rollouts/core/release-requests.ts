@@ -2,11 +2,11 @@
 import { must } from '../../../core/base/assert.ts';
 import { ok } from '../../../core/base/result.ts';
 import { changeOf } from '../../../core/model/spec/spec-change.ts';
-import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import {
   type RequestHandler,
   refuseRequest,
-} from '../../../core/orchestrator/state/request-handler.ts';
+} from '../../../core/orchestrator/requests/request-handler.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { addVersion, dropUnusedSpecs, returnTo, rollbackTarget, specOf } from './versions.ts';
 

@@ -24,12 +24,12 @@ import {
   volumeOwner,
 } from '../../../core/model/spec/volume.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
-import type { Changes } from '../../../core/orchestrator/state/changes.ts';
-import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import {
   type RequestHandler,
   refuseRequest,
-} from '../../../core/orchestrator/state/request-handler.ts';
+} from '../../../core/orchestrator/requests/request-handler.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Demand } from '../../../core/placement/requirement.ts';
 import { assignmentOf, reviseAssignment } from '../../reconcile/core/services.ts';

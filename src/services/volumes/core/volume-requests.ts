@@ -5,16 +5,16 @@ import type { RequestRefusal } from '../../../core/model/requests.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { HOST_FOLDERS, volumeOwner } from '../../../core/model/spec/volume.ts';
 import type { VolumeView } from '../../../core/model/views/views.ts';
+import {
+  type RequestHandler,
+  refuseRequest,
+} from '../../../core/orchestrator/requests/request-handler.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type {
   InstanceRecord,
   ServiceRecord,
   VolumeSet,
 } from '../../../core/orchestrator/state/records.ts';
-import {
-  type RequestHandler,
-  refuseRequest,
-} from '../../../core/orchestrator/state/request-handler.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { assignmentOf } from '../../reconcile/core/services.ts';
 import { hasVolumes, ownerOf, usedVolumesOf } from './volumes.ts';

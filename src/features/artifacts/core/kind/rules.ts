@@ -1,14 +1,26 @@
 import { isEqual } from '../../../../core/base/equal.ts';
 import { limits } from '../../../../core/base/limits/limits.ts';
+import { namespaceOf } from '../../../../core/base/namespaces.ts';
+import { NO_USE } from '../../../../core/capacity/quota-use.ts';
 import { contentsRules } from '../../../../core/kinds/config/rules.ts';
+import type { ResourceRules } from '../../../../core/kinds/kind.ts';
+import { checkGrowth } from '../../../../core/quotas/check-growth.ts';
+import { bytesOf } from '../../../../core/quotas/namespace-use.ts';
 import type { ArtifactSpec } from './schema.ts';
 
 /** Whole nodes have configs and secrets, but no artifacts. */
 type ForServices = ArtifactSpec & { readonly nodes?: undefined };
 
-export const artifactRules = contentsRules<ForServices>({
-  kind: 'Artifact',
-  singular: 'artifact',
-  max: limits.artifacts,
-  hasSameContents: isEqual,
-});
+export const artifactRules: ResourceRules<ForServices> = {
+  ...contentsRules<ForServices>({
+    kind: 'Artifact',
+    singular: 'artifact',
+    max: limits.artifacts,
+    hasSameContents: isEqual,
+  }),
+  quota: (state, artifact) =>
+    checkGrowth(state, namespaceOf(artifact.name), () => {
+      const current = state.resource('Artifact', artifact.name);
+      return { ...NO_USE, disk: bytesOf(artifact) - (current ? bytesOf(current) : 0) };
+    }),
+};

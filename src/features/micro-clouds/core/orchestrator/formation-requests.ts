@@ -8,7 +8,7 @@ import { addChild } from '../../../../core/orchestrator/children/children.ts';
 import {
   type RequestHandler,
   refuseRequest,
-} from '../../../../core/orchestrator/state/request-handler.ts';
+} from '../../../../core/orchestrator/requests/request-handler.ts';
 import type { OperationAction } from '../operation.ts';
 import { tellMembers } from './apply-formations.ts';
 import { isOpen } from './formation-records.ts';

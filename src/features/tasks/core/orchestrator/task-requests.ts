@@ -7,16 +7,17 @@ import { must } from '../../../../core/base/assert.ts';
 import { limits } from '../../../../core/base/limits/limits.ts';
 import { namespaceOfId, namespaceOfKey } from '../../../../core/base/namespaces.ts';
 import { ok, type Result, refused } from '../../../../core/base/result.ts';
-import type { RequestRefusal, RunRequest } from '../../../../core/model/requests.ts';
+import type { RequestRefusal } from '../../../../core/model/requests.ts';
 import { mayUse } from '../../../../core/model/spec/sharing.ts';
-import type { Changes } from '../../../../core/orchestrator/state/changes.ts';
-import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
+import type { RequestOf } from '../../../../core/orchestrator/requests/request-handler.ts';
 import {
   type RequestHandler,
   refuseRequest,
-} from '../../../../core/orchestrator/state/request-handler.ts';
+} from '../../../../core/orchestrator/requests/request-handler.ts';
+import type { Changes } from '../../../../core/orchestrator/state/changes.ts';
+import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
-import { findQuotaRefusal } from '../../../../core/quotas/check-request.ts';
+import { quotaOf } from '../../../../core/quotas/namespace-use.ts';
 import {
   explainMissing,
   missingContents,
@@ -25,6 +26,7 @@ import {
 import { type DeclaredTask, workOf } from '../task.ts';
 import type { TaskWork } from '../task-messages.ts';
 import type { NewRun } from '../task-queue.ts';
+import type { RunRequest } from './requests.ts';
 
 type Refusable<T> = Result<T, RequestRefusal>;
 
@@ -100,7 +102,7 @@ function startDeclared(
   atMs: number,
 ): void {
   const request = { id: state.tasks.newRunId(task), name: task };
-  const refusal = findQuotaRefusal(state, { type: 'submitRuns', runs: [request], works: [] });
+  const refusal = findQueueRefusal(state, { type: 'submitRuns', runs: [request], works: [] });
   const run = refusal ? refused(refusal) : prepareRun(state, request, []);
   if (run.ok && state.tasks.open < limits.taskRuns) state.tasks.add(run.value, atMs, changes.tasks);
   else
@@ -173,4 +175,25 @@ function refuse(code: RequestRefusal['code'], what: string): Refusable<never> {
 function noteTasks(runs: readonly NewRun[], changes: Changes): void {
   for (const { isDeclared, name } of runs)
     if (isDeclared) changes.changedResources.add(`Task/${name}`);
+}
+
+/** Tasks above a quota wait. They must not fill the queue that all namespaces share. */
+export function findQueueRefusal(
+  state: OrchestratorState,
+  { runs, works }: RequestOf<'submitRuns'>,
+): RequestRefusal | null {
+  const added = new Map<string, number>();
+  for (const { id, name, work } of runs) {
+    const namespace = namespaceOfId(id);
+    if (!quotaOf(state, namespace) || state.tasks.runs.has(id)) continue;
+    const rules = work === undefined ? state.resource('Task', name)?.spec : works[work]?.rules;
+    const { parallel } = (rules ?? {}) as { readonly parallel?: unknown };
+    added.set(namespace, (added.get(namespace) ?? 0) + (Number(parallel) || 1));
+  }
+  for (const [namespace, parts] of added)
+    if (state.tasks.waiting.countIn(namespace) + parts > limits.quotaWaitingParts) {
+      const what = `${limits.quotaWaitingParts} parts of runs that wait in namespace ${namespace}`;
+      return { code: 'limit_reached', what, details: [] };
+    }
+  return null;
 }

@@ -1,15 +1,19 @@
 /** What applying and deleting a ScalingPolicy does to the state. The leader follows the load. */
+
 import { isEqual } from '../../../../../core/base/equal.ts';
 import { limits } from '../../../../../core/base/limits/limits.ts';
 import { ok, refused } from '../../../../../core/base/result.ts';
 import type { ResourceRules } from '../../../../../core/kinds/kind.ts';
 import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
+import { checkNodeQuota } from '../../node-quota.ts';
 import { clustersOf, type TopologySpec } from '../../topology.ts';
 import type { ScalingPolicySpec } from './schema.ts';
 
 const KIND = 'ScalingPolicy';
 
 export const scalingPolicyRules: ResourceRules<ScalingPolicySpec> = {
+  quota: (state, { name, spec }) => checkNodeQuota(state, [{ kind: 'ScalingPolicy', name, spec }]),
+
   apply(state, { labels, name, spec }, atMs, changes) {
     const present = state.resource(KIND, name);
     if (present && isEqual(present.spec, spec) && isEqual(present.labels, labels))

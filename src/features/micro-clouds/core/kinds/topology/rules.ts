@@ -1,13 +1,15 @@
 /** What applying and deleting a Topology does to the state. The leader then forms its clusters. */
+
 import { isEqual } from '../../../../../core/base/equal.ts';
 import { limits } from '../../../../../core/base/limits/limits.ts';
 import { shortName } from '../../../../../core/base/namespaces.ts';
 import { ok, refused } from '../../../../../core/base/result.ts';
 import type { Declaration, ResourceRules } from '../../../../../core/kinds/kind.ts';
 import { DEFAULT_QUEUE } from '../../../../../core/model/operation-limits.ts';
+import type { RequestHandler } from '../../../../../core/orchestrator/requests/request-handler.ts';
 import type { RequestAnswer } from '../../../../../core/orchestrator/state/changes.ts';
-import type { RequestHandler } from '../../../../../core/orchestrator/state/request-handler.ts';
 import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
+import { checkNodeQuota } from '../../node-quota.ts';
 import { isOpen } from '../../orchestrator/formation-records.ts';
 import {
   beginOperation,
@@ -19,6 +21,8 @@ import type { TopologySpec } from '../../topology.ts';
 const KIND = 'Topology';
 
 export const topologyRules: ResourceRules<TopologySpec> = {
+  quota: (state, { name, spec }) => checkNodeQuota(state, [{ kind: 'Topology', name, spec }]),
+
   apply: (state, declaration, atMs, changes) =>
     findRefusal(state, declaration) ?? change({ atMs, changes, state }, declaration),
 

@@ -2,8 +2,8 @@
 import { type Result, refused } from '../../base/result.ts';
 import type { ErrorCode } from '../../model/errors.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
-import type { Changes, RequestAnswer } from './changes.ts';
-import type { OrchestratorState } from './state.ts';
+import type { Changes, RequestAnswer } from '../state/changes.ts';
+import type { OrchestratorState } from '../state/state.ts';
 
 export type RequestOf<T extends ClientRequest['type']> = Extract<ClientRequest, { type: T }>;
 

@@ -1,0 +1,55 @@
+/**
+ * Everything that the orchestrator needs to know about one type of request. No field has a default,
+ * so a new request cannot bypass a permission, a quota, the audit trail or the version gate.
+ */
+
+import type { Permission } from '../../access/permissions.ts';
+import type { Scope } from '../../access/principal.ts';
+import type { RequestRefusal } from '../../model/requests.ts';
+import type { Changes, RequestAnswer } from '../state/changes.ts';
+import type { OrchestratorState } from '../state/state.ts';
+export interface RequestDefinition<Request> {
+  /** The protocol version that every replica needs in order to apply the request (ADR 0062). */
+  readonly since: number | ((request: Request) => number);
+  /** The permissions that the sender needs (ADR 0041). */
+  needs(request: Request): readonly RequiredPermission[];
+  /** What the audit trail records (ADR 0043). */
+  audit(request: Request): AuditedAction | readonly AuditedAction[];
+  /** Returns a refusal if a quota would be exceeded. Null if the request never raises usage. */
+  readonly quota: ((state: OrchestratorState, request: Request) => RequestRefusal | null) | null;
+  /** The namespaces in which the request creates something. They have to exist (NS3). */
+  readonly createsIn: ((request: Request) => readonly string[]) | null;
+  /** Applies the committed request, or changes nothing and returns why it is refused. */
+  apply(state: OrchestratorState, request: Request, changes: Changes, atMs: number): RequestAnswer;
+}
+
+export type RequestDefinitions<Request extends { readonly type: string }> = {
+  readonly [Type in Request['type']]: RequestDefinition<Extract<Request, { type: Type }>>;
+};
+
+/** Without a scope, the permission is required for all namespaces. */
+export type RequiredPermission = readonly [permission: Permission, scope?: Scope | undefined];
+
+export interface AuditedAction {
+  /** Undefined: `create` or `change`, depending on the outcome. */
+  readonly action?: string;
+  readonly subject: string;
+  /** Called before and after the request is applied. The record contains the difference. */
+  readonly read?: (state: OrchestratorState) => unknown;
+  /** Recorded instead of a difference. */
+  readonly details?: object;
+}
+
+/** Audits a request as `action` on the resource that the request names. */
+export function auditAs(kind: string, action: string) {
+  return ({ name }: { readonly name: string }): AuditedAction => ({
+    action,
+    subject: `${kind}/${name}`,
+  });
+}
+
+/** For requests that machines send by themselves. */
+export const notAudited = (): readonly AuditedAction[] => [];
+
+/** For requests about the orchestrator itself, including those that no route lets users send. */
+export const needsSystemWrite = (): readonly RequiredPermission[] => [['system.write']];

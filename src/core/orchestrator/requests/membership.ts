@@ -1,0 +1,115 @@
+/** The requests about children, replicas and tokens. */
+
+import { FIRST_PROTOCOL_VERSION } from '../../model/protocol-version.ts';
+import type { ClientRequest } from '../../model/requests.ts';
+import { createToken, revokeToken } from '../access/token-requests.ts';
+import {
+  cordonChild,
+  drainChild,
+  labelNode,
+  registerChild,
+  removeChild,
+} from '../children/child-requests.ts';
+import { moveReplica, registerReplica, setReplicaRole } from '../state/apply-replicas.ts';
+import type { AuditedAction, RequestDefinitions, RequiredPermission } from './definition.ts';
+import { needsSystemWrite, notAudited } from './definition.ts';
+
+const needsNodesWrite = (): RequiredPermission[] => [['nodes.write']];
+/** `Backend.refuseEscalation` decides instead, because the answer depends on the token's role. */
+const dependsOnToken = (): RequiredPermission[] => [];
+
+export const MEMBERSHIP_REQUESTS = {
+  cordonChild: {
+    since: 1,
+    needs: needsNodesWrite,
+    audit: ({ child, cordoned }) => ofChild(child, cordoned ? 'cordon' : 'uncordon'),
+    quota: null,
+    createsIn: null,
+    apply: cordonChild,
+  },
+  drainChild: {
+    since: 1,
+    needs: needsNodesWrite,
+    audit: ({ child, draining }) => ofChild(child, draining ? 'drain' : 'end-drain'),
+    quota: null,
+    createsIn: null,
+    apply: drainChild,
+  },
+  labelNode: {
+    since: 1,
+    needs: needsNodesWrite,
+    audit: ({ node }) => ({
+      ...ofChild(node, 'label'),
+      read: (state) => ({ labels: { ...state.children.get(node)?.labels } }),
+    }),
+    quota: null,
+    createsIn: null,
+    apply: labelNode,
+  },
+  removeChild: {
+    since: 1,
+    needs: needsNodesWrite,
+    audit: ({ child }) => ofChild(child, 'delete'),
+    quota: null,
+    createsIn: null,
+    apply: removeChild,
+  },
+  registerChild: {
+    since: 1,
+    needs: needsSystemWrite,
+    audit: ({ kind, name }) => ({ ...ofChild(name, 'join'), details: { kind } }),
+    quota: null,
+    createsIn: null,
+    apply: registerChild,
+  },
+  registerReplica: {
+    since: 1,
+    needs: needsSystemWrite,
+    audit: ({ name, role }) => ({ action: 'join', subject: `replica/${name}`, details: { role } }),
+    quota: null,
+    createsIn: null,
+    apply: registerReplica,
+  },
+  setReplicaRole: {
+    since: 1,
+    needs: needsSystemWrite,
+    audit: ({ name, role }) => ({ subject: `replica/${name}`, details: { role } }),
+    quota: null,
+    createsIn: null,
+    apply: setReplicaRole,
+  },
+  // Replicas announce their protocol version with this request, so it must never be held back.
+  moveReplica: {
+    since: FIRST_PROTOCOL_VERSION,
+    needs: needsSystemWrite,
+    audit: notAudited,
+    quota: null,
+    createsIn: null,
+    apply: moveReplica,
+  },
+  createToken: {
+    since: 1,
+    needs: dependsOnToken,
+    audit: ({ expiresAtMs, id, role, user, uses }) => ({
+      action: 'create',
+      subject: `token/${id}`,
+      details: { role, ...(user !== undefined && { user }), uses, expiresAtMs },
+    }),
+    quota: null,
+    createsIn: null,
+    apply: createToken,
+  },
+  revokeToken: {
+    since: 1,
+    needs: dependsOnToken,
+    audit: ({ id }) => ({ action: 'revoke', subject: `token/${id}` }),
+    quota: null,
+    createsIn: null,
+    apply: revokeToken,
+  },
+} satisfies Partial<RequestDefinitions<ClientRequest>>;
+
+/** A cluster is a `node` here too, because the kind of a removed child is unknown. */
+function ofChild(name: string, action: string): AuditedAction {
+  return { action, subject: `node/${name}` };
+}

@@ -1,0 +1,67 @@
+/** Looks up the definition of a request, and applies requests by their definitions. */
+
+import { FEATURE_REQUESTS } from '../../../features/requests.ts';
+import { findProjectConflict } from '../../../services/reconcile/core/projects.ts';
+import { SERVICE_REQUESTS } from '../../../services/reconcile/core/requests.ts';
+import { VOLUME_REQUESTS } from '../../../services/volumes/core/requests.ts';
+import { must } from '../../base/assert.ts';
+import { splitLevel } from '../../base/ids.ts';
+import { refused } from '../../base/result.ts';
+import { findNamespace } from '../../kinds/namespace/rules.ts';
+import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
+import type { Changes, RequestAnswer } from '../state/changes.ts';
+import type { OrchestratorState } from '../state/state.ts';
+import type { RequestDefinition, RequestDefinitions } from './definition.ts';
+import { MEMBERSHIP_REQUESTS } from './membership.ts';
+import { refuseRequest } from './request-handler.ts';
+import { RESOURCE_REQUESTS } from './resources.ts';
+
+const DEFINITIONS: RequestDefinitions<ClientRequest> = {
+  ...MEMBERSHIP_REQUESTS,
+  ...RESOURCE_REQUESTS,
+  ...SERVICE_REQUESTS,
+  ...VOLUME_REQUESTS,
+  ...FEATURE_REQUESTS,
+};
+
+export function definitionOf({ type }: ClientRequest): RequestDefinition<ClientRequest> {
+  // The compiler cannot see that each definition gets only requests of its own type.
+  return must(DEFINITIONS[type], `request ${type}`) as RequestDefinition<ClientRequest>;
+}
+
+/** Throws for a kind that is not registered. */
+export function sinceOfRequest(request: ClientRequest): number {
+  const { since } = definitionOf(request);
+  return typeof since === 'number' ? since : since(request);
+}
+
+/** Returns why the request would break a project's ownership or a quota, or null. */
+export function findRefusal(
+  state: OrchestratorState,
+  request: ClientRequest,
+): RequestRefusal | null {
+  return (
+    findProjectConflict(state, request) ?? definitionOf(request).quota?.(state, request) ?? null
+  );
+}
+
+/** NS3. A namespace of the parent, such as `shop.1`, is declared at the parent. */
+function findMissingNamespace(
+  state: OrchestratorState,
+  request: ClientRequest,
+): string | undefined {
+  const names = definitionOf(request).createsIn?.(request);
+  return names?.find((name) => splitLevel(name).level === 0 && !findNamespace(state, name));
+}
+
+export function applyRequest(
+  state: OrchestratorState,
+  request: ClientRequest,
+  atMs: number,
+  changes: Changes,
+): RequestAnswer {
+  const missing = findMissingNamespace(state, request);
+  if (missing !== undefined) return refuseRequest('namespace_missing', missing);
+  const refusal = findRefusal(state, request);
+  return refusal ? refused(refusal) : definitionOf(request).apply(state, request, changes, atMs);
+}

@@ -1,0 +1,62 @@
+/** The requests that apply and delete resources of every kind except Service. */
+
+import { scopeOfName } from '../../access/scopes.ts';
+import { must } from '../../base/assert.ts';
+import { namespaceOf } from '../../base/namespaces.ts';
+import { REFERENCE_FIELDS } from '../../kinds/references.ts';
+import { kindNamed } from '../../kinds/registry.ts';
+import { RULES } from '../../kinds/rules.ts';
+import type { SealedSecretSpec } from '../../kinds/secret/schema.ts';
+import type { ClientRequest } from '../../model/requests.ts';
+import type { OrchestratorState } from '../state/state.ts';
+import type { AuditedAction, RequestDefinitions, RequiredPermission } from './definition.ts';
+import { auditAs } from './definition.ts';
+import { refuseRequest } from './request-handler.ts';
+
+export const RESOURCE_REQUESTS = {
+  applyResource: {
+    since: ({ kind, spec }) => sinceOfResource(kind, spec),
+    needs,
+    audit: ({ kind, name }) => auditResource(kind, name),
+    quota: (state, request) => RULES.get(request.kind)?.quota?.(state, request) ?? null,
+    createsIn: ({ kind, name }) => (kind in REFERENCE_FIELDS ? [namespaceOf(name)] : []),
+    apply: (state, request, changes, atMs) =>
+      RULES.get(request.kind)?.apply(state, request, atMs, changes) ??
+      refuseRequest('unknown_kind', request.kind),
+  },
+  deleteResource: {
+    since: ({ kind }) => kindOf(kind).since,
+    needs,
+    audit: (request) => auditAs(request.kind.toLowerCase(), 'delete')(request),
+    quota: null,
+    createsIn: null,
+    apply: (state, { kind, name }, changes, atMs) =>
+      RULES.get(kind)?.delete(state, name, atMs, changes) ?? refuseRequest('unknown_kind', kind),
+  },
+} satisfies Partial<RequestDefinitions<ClientRequest>>;
+
+function needs(request: { readonly kind: string; readonly name: string }): RequiredPermission[] {
+  const { isNamespaced, permissions } = kindOf(request.kind);
+  return [[permissions.write, isNamespaced ? scopeOfName(request.name) : undefined]];
+}
+
+/** Throws for a kind that is not registered. */
+export function sinceOfResource(name: string, spec: unknown): number {
+  const kind = kindOf(name);
+  return Math.max(kind.since, kind.sinceOfSpec?.(spec) ?? kind.since);
+}
+
+function kindOf(name: string) {
+  return must(kindNamed(name), `kind ${name}`);
+}
+
+export function auditResource(kind: string, name: string): AuditedAction {
+  const read = (state: OrchestratorState) => {
+    const { labels, spec } = state.resource(kind, name) ?? {};
+    if (kind !== 'Secret' || spec === undefined) return { labels, spec };
+    // The digests tell which values have changed. The sealed text changes each time.
+    const { digests, nodes } = spec as SealedSecretSpec;
+    return { labels, spec: { nodes, data: digests } };
+  };
+  return { subject: `${kind.toLowerCase()}/${name}`, read };
+}

@@ -1,0 +1,143 @@
+/** The requests about topologies, and those that free nodes send about their cluster. */
+
+import { scopeOfName } from '../../../../core/access/scopes.ts';
+import { namespaceOf } from '../../../../core/base/namespaces.ts';
+import type {
+  RequestDefinitions,
+  RequiredPermission,
+} from '../../../../core/orchestrator/requests/definition.ts';
+import {
+  auditAs,
+  needsSystemWrite,
+  notAudited,
+} from '../../../../core/orchestrator/requests/definition.ts';
+import {
+  auditResource,
+  sinceOfResource,
+} from '../../../../core/orchestrator/requests/resources.ts';
+import { applyTopologies, dissolveTopology } from '../kinds/topology/rules.ts';
+import { checkNodeQuota } from '../node-quota.ts';
+import {
+  foundCluster,
+  orphanTopology,
+  promoteTopology,
+  reportFormationProblem,
+  revertTopology,
+} from './formation-requests.ts';
+
+export type MicroCloudRequest =
+  /** Several topologies, which are changed together. */
+  | {
+      readonly type: 'applyTopologies';
+      readonly items: readonly {
+        readonly name: string;
+        readonly labels: Readonly<Record<string, string>>;
+        readonly spec: unknown;
+      }[];
+    }
+  /** The canaries of a topology replace its other clusters. */
+  | { readonly type: 'promoteTopology'; readonly name: string }
+  /** The canaries of a topology end. */
+  | { readonly type: 'revertTopology'; readonly name: string }
+  /**
+   * Deletes a topology with its clusters, as `deleteResource` does. `stopsWork`: their instances
+   * stop at once, also if no other place has room. `isForced`: also those of the clusters' own
+   * users.
+   */
+  | {
+      readonly type: 'dissolveTopology';
+      readonly name: string;
+      readonly stopsWork: boolean;
+      readonly isForced: boolean;
+    }
+  /** Deletes a topology, and keeps its clusters. */
+  | { readonly type: 'orphanTopology'; readonly name: string }
+  /** A free node has started the orchestrator of the cluster that it was to found. */
+  | {
+      readonly type: 'foundCluster';
+      readonly node: string;
+      /** The number with which the cluster began. */
+      readonly number: number;
+      readonly url: string;
+      readonly caFingerprint: string;
+      readonly publicKeyFingerprint: string;
+    }
+  /** A free node cannot do its part in a formation. */
+  | {
+      readonly type: 'reportFormationProblem';
+      readonly node: string;
+      readonly number: number;
+      readonly reason: string;
+    };
+
+const needs = ({ name }: { readonly name: string }): RequiredPermission[] => [
+  ['topologies.write', scopeOfName(name)],
+];
+
+export const MICRO_CLOUD_REQUESTS: RequestDefinitions<MicroCloudRequest> = {
+  applyTopologies: {
+    since: ({ items }) =>
+      Math.max(1, ...items.map(({ spec }) => sinceOfResource('Topology', spec))),
+    needs: ({ items }) => items.flatMap(needs),
+    audit: ({ items }) => items.map(({ name }) => auditResource('Topology', name)),
+    quota: (state, { items }) =>
+      checkNodeQuota(
+        state,
+        items.map((item) => ({ ...item, kind: 'Topology' })),
+      ),
+    createsIn: ({ items }) => items.map(({ name }) => namespaceOf(name)),
+    apply: applyTopologies,
+  },
+  promoteTopology: {
+    since: 1,
+    needs,
+    audit: auditAs('topology', 'promote'),
+    quota: null,
+    createsIn: null,
+    apply: promoteTopology,
+  },
+  revertTopology: {
+    since: 1,
+    needs,
+    audit: auditAs('topology', 'revert'),
+    quota: null,
+    createsIn: null,
+    apply: revertTopology,
+  },
+  orphanTopology: {
+    since: 1,
+    needs,
+    audit: auditAs('topology', 'orphan'),
+    quota: null,
+    createsIn: null,
+    apply: orphanTopology,
+  },
+  dissolveTopology: {
+    since: 1,
+    needs,
+    audit: ({ isForced: force, name, stopsWork: stop }) => ({
+      action: 'delete',
+      subject: `topology/${name}`,
+      details: { force, stop },
+    }),
+    quota: null,
+    createsIn: null,
+    apply: dissolveTopology,
+  },
+  foundCluster: {
+    since: 1,
+    needs: needsSystemWrite,
+    audit: notAudited,
+    quota: null,
+    createsIn: null,
+    apply: foundCluster,
+  },
+  reportFormationProblem: {
+    since: 1,
+    needs: needsSystemWrite,
+    audit: notAudited,
+    quota: null,
+    createsIn: null,
+    apply: reportFormationProblem,
+  },
+};

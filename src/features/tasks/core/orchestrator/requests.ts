@@ -1,0 +1,49 @@
+/** The requests that start and cancel runs. */
+
+import { scopeOfRun } from '../../../../core/access/scopes.ts';
+import { namespaceOfId } from '../../../../core/base/namespaces.ts';
+import { sinceOfSpec } from '../../../../core/model/protocol-version.ts';
+import type { RequestDefinitions } from '../../../../core/orchestrator/requests/definition.ts';
+import type { TaskWork } from '../task-messages.ts';
+import { cancelRun, findQueueRefusal, submitRuns } from './task-requests.ts';
+
+/** `id` is chosen by the client. If there is such a run, the request does nothing. */
+export interface RunRequest {
+  readonly id: string;
+  /** Without `work`, it is that of a declared task. `work`: its place in `works`. */
+  readonly name: string;
+  readonly work?: number | undefined;
+  readonly parameters?: Readonly<Record<string, string>> | undefined;
+}
+
+export type TaskRequest =
+  /** Runs tasks, all or none of them. */
+  | {
+      readonly type: 'submitRuns';
+      readonly works: readonly TaskWork[];
+      readonly runs: readonly RunRequest[];
+    }
+  | { readonly type: 'cancelRun'; readonly id: string };
+
+export const TASK_REQUESTS: RequestDefinitions<TaskRequest> = {
+  submitRuns: {
+    since: ({ works }) => Math.max(1, ...works.map(({ program }) => sinceOfSpec(program))),
+    needs: ({ runs }) => runs.map(({ id }) => ['tasks.write', scopeOfRun(id)]),
+    audit: ({ runs }) => ({
+      action: 'run',
+      subject: `run/${runs[0]?.id}`,
+      details: { task: runs[0]?.name, runs: runs.length > 1 ? runs.length : undefined },
+    }),
+    quota: findQueueRefusal,
+    createsIn: ({ runs }) => runs.map(({ id }) => namespaceOfId(id)),
+    apply: submitRuns,
+  },
+  cancelRun: {
+    since: 1,
+    needs: ({ id }) => [['tasks.write', scopeOfRun(id)]],
+    audit: ({ id }) => ({ action: 'cancel', subject: `run/${id}` }),
+    quota: null,
+    createsIn: null,
+    apply: cancelRun,
+  },
+};

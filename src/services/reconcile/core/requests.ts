@@ -1,0 +1,163 @@
+/** The requests that create, change and delete services. */
+
+import { scopeOfInstance, scopeOfName } from '../../../core/access/scopes.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { addUse, NO_USE } from '../../../core/capacity/quota-use.ts';
+import type { QuotaUse } from '../../../core/model/quota.ts';
+import type { ClientRequest } from '../../../core/model/requests.ts';
+import { isForEachPlace, replicasOf } from '../../../core/model/spec/replica-count.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { changeOf } from '../../../core/model/spec/spec-change.ts';
+import { writeSpec } from '../../../core/model/spec/stored-spec.ts';
+import type {
+  AuditedAction,
+  RequestDefinitions,
+  RequiredPermission,
+} from '../../../core/orchestrator/requests/definition.ts';
+import { auditAs, notAudited } from '../../../core/orchestrator/requests/definition.ts';
+import type { RequestOf } from '../../../core/orchestrator/requests/request-handler.ts';
+import { sinceOfResource } from '../../../core/orchestrator/requests/resources.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { checkGrowth } from '../../../core/quotas/check-growth.ts';
+import {
+  countCopies,
+  specsThatMayRun,
+  useOfService,
+  useOfSpecs,
+} from '../../../core/quotas/namespace-use.ts';
+import {
+  promoteService,
+  restartService,
+  rollbackService,
+} from '../../rollouts/core/release-requests.ts';
+import { rollbackTarget, specOf } from '../../rollouts/core/versions.ts';
+import { withContents } from './contents.ts';
+import {
+  applyService,
+  deleteService,
+  migrateInstance,
+  replicasAfter,
+  scaleService,
+  wakeService,
+} from './service-requests.ts';
+
+const needs = ({ name }: { readonly name: string }): RequiredPermission[] => [
+  ['services.write', scopeOfName(name)],
+];
+
+export const SERVICE_REQUESTS = {
+  applyService: {
+    since: ({ spec }) => sinceOfResource('Service', spec),
+    needs,
+    audit: ofService,
+    quota: (state, { name, spec }) =>
+      checkGrowth(state, namespaceOf(name), () => {
+        const replicas = replicasAfter(state.services.get(name), spec);
+        return growthOfService(state, name, replicas, withContents(state, spec, namespaceOf(name)));
+      }),
+    createsIn: ({ name }) => [namespaceOf(name)],
+    apply: applyService,
+  },
+  deleteService: {
+    since: 1,
+    needs,
+    audit: auditAs('service', 'delete'),
+    quota: null,
+    createsIn: null,
+    apply: deleteService,
+  },
+  scaleService: {
+    since: 1,
+    needs,
+    audit: (request) => ({ ...ofService(request), action: 'scale' }),
+    quota: (state, { name, replicas }) =>
+      checkGrowth(state, namespaceOf(name), () => growthOfService(state, name, replicas)),
+    createsIn: null,
+    apply: scaleService,
+  },
+  wakeService: {
+    since: 1,
+    needs,
+    audit: notAudited,
+    quota: null,
+    createsIn: null,
+    apply: wakeService,
+  },
+  rollbackService: {
+    since: 1,
+    needs,
+    audit: (request) => ({ ...ofService(request), action: 'rollback' }),
+    quota: (state, request) =>
+      checkGrowth(state, namespaceOf(request.name), () => growthOfRollback(state, request)),
+    createsIn: null,
+    apply: rollbackService,
+  },
+  restartService: {
+    since: 1,
+    needs,
+    audit: auditAs('service', 'restart'),
+    quota: null,
+    createsIn: null,
+    apply: restartService,
+  },
+  promoteService: {
+    since: 1,
+    needs,
+    audit: auditAs('service', 'promote'),
+    quota: null,
+    createsIn: null,
+    apply: promoteService,
+  },
+  migrateInstance: {
+    since: 1,
+    needs: ({ instance }) => [['services.write', scopeOfInstance(instance)]],
+    audit: ({ cluster, instance, live, node }) => ({
+      action: 'migrate',
+      subject: `instance/${instance}`,
+      details: { cluster, node, live },
+    }),
+    quota: null,
+    createsIn: null,
+    apply: migrateInstance,
+  },
+} satisfies Partial<RequestDefinitions<ClientRequest>>;
+
+function ofService({ name }: { readonly name: string }): AuditedAction {
+  const read = ({ services }: OrchestratorState) => {
+    const service = services.get(name);
+    const spec = service?.declared ?? service?.specs.get(service.generation);
+    if (!service || !spec) return undefined;
+    const replicas = typeof spec.replicas === 'string' ? spec.replicas : service.replicas;
+    return { labels: service.labels, spec: { ...(writeSpec(spec) as object), replicas } };
+  };
+  return { subject: `service/${name}`, read };
+}
+
+/** `next`: the new spec. Without it, only the number of instances changes. */
+function growthOfService(
+  state: OrchestratorState,
+  name: string,
+  replicas: number,
+  next?: ServiceSpec,
+): QuotaUse {
+  const service = state.services.get(name);
+  // A new service for each place needs room for its first instance.
+  if (!service) return next ? useOfSpecs([next], replicas, () => 1) : NO_USE;
+  const [present, ...earlier] = specsThatMayRun(state, service);
+  const isPresentKept = present && (!next || changeOf(present, next) === 'instances');
+  const specs = [...(next ? [next] : []), ...(isPresentKept ? [present] : []), ...earlier];
+  const after = useOfSpecs(specs, replicas, () => countCopies(state, service));
+  return addUse(after, useOfService(state, service), -1);
+}
+
+function growthOfRollback(
+  state: OrchestratorState,
+  { name, to }: RequestOf<'rollbackService'>,
+): QuotaUse {
+  const service = state.services.get(name);
+  const target = service && rollbackTarget(service, to);
+  if (!service || !target) return NO_USE;
+  const spec = specOf(service, target);
+  const hasNumber = !specsThatMayRun(state, service).slice(0, 1).some(isForEachPlace);
+  return growthOfService(state, name, hasNumber ? service.replicas : replicasOf(spec), spec);
+}
