@@ -28,7 +28,7 @@ import { FEATURE_ROUTES } from '../features/api.ts';
 import { BlobAccess } from '../features/artifacts/api/blob-access.ts';
 import { PIECE_TYPE } from '../features/artifacts/api/blobs.ts';
 import { DEBUG_PATH } from '../features/debug/core/schema.ts';
-import { asRequest } from '../formats/web-socket-proxy.ts';
+import { asRequest } from '../io/web-socket-proxy.ts';
 import { nodeConnectionRoutes } from '../services/connections/api/node-connections.ts';
 import { prometheusRoutes } from '../services/connections/api/prometheus.ts';
 import { decisionRoutes } from '../services/scheduling/api/decisions.ts';

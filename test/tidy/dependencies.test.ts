@@ -50,6 +50,7 @@ const rules: Readonly<Record<string, Rule>> = {
   },
   async: { modules: ['core/base', 'ports'], packages: [], node: false },
   formats: { modules: ['core/base', 'core/model'], packages: ['zod/mini', 'ws'], node: true },
+  io: { modules: ['core/base', 'core/model', 'ports'], packages: ['zod/mini'], node: true },
   'adapters/dns': adapter('dns-packet'),
   'adapters/docker': adapter(),
   'adapters/ebpf': adapter('koffi'),
@@ -73,7 +74,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'adapters/user-positions': adapter('mmdb-lib'),
   'adapters/versions': adapter('koffi'),
   drivers: {
-    modules: ['core', 'ports', 'async', 'node'],
+    modules: ['core', 'ports', 'async', 'io', 'node'],
     packages: ['zod/mini'],
     node: true,
   },

@@ -5,7 +5,7 @@
  */
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readWhole, replaceFile } from './files.ts';
+import { readWhole, writeWhole } from './files.ts';
 
 const MARKER = 'copy-marker';
 const RECORD = 'copy-marker-time';
@@ -24,8 +24,8 @@ export async function onceForEachCopy(
     if (Buffer.from(recorded).toString() === (await changeTimeOfMarker(directory))) return;
     await onCopy();
   }
-  await replaceFile(directory, MARKER, new Uint8Array());
-  await replaceFile(directory, RECORD, Buffer.from(await changeTimeOfMarker(directory)));
+  await writeWhole(directory, MARKER, new Uint8Array());
+  await writeWhole(directory, RECORD, Buffer.from(await changeTimeOfMarker(directory)));
 }
 
 /** Empty if the marker is missing. */

@@ -9,14 +9,9 @@ import { join, resolve } from 'node:path';
 import * as z from 'zod/mini';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { draftName } from '../../io/replace-file.ts';
 import { isLockFile, lockDirectory } from './directory-lock.ts';
-import {
-  codedFileError,
-  makePrivateDirectory,
-  readWhole,
-  replaceFile,
-  temporaryName,
-} from './files.ts';
+import { codedFileError, makePrivateDirectory, readWhole, writeWhole } from './files.ts';
 
 /** Increase it for each change to stored files that a program without the change would misread. */
 const FORMAT_VERSION = 3;
@@ -28,7 +23,7 @@ const formatSchema = z.looseObject({ format: z.int().check(z.minimum(1)) });
  * The files that an unused directory may contain: from an interrupted first start, or from the file
  * system.
  */
-const NAMES_IN_UNUSED = [temporaryName(FORMAT_FILE), 'lost+found'];
+const NAMES_IN_UNUSED = [draftName(FORMAT_FILE), 'lost+found'];
 
 export interface DataDirectory {
   /** An absolute path. */
@@ -109,7 +104,7 @@ async function checkFormat(path: string): Promise<void> {
 }
 
 async function writeFormat(path: string): Promise<void> {
-  await replaceFile(
+  await writeWhole(
     path,
     FORMAT_FILE,
     Buffer.from(`${JSON.stringify({ format: FORMAT_VERSION })}\n`),

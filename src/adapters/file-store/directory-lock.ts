@@ -21,7 +21,8 @@ import { type FileHandle, open, readdir, rename, rm } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CodedError } from '../../core/model/errors.ts';
-import { codedFileError, systemCode } from './files.ts';
+import { systemCode } from '../../io/system-code.ts';
+import { codedFileError } from './files.ts';
 
 const PREFIX = '.lock-';
 const UNFINISHED = '.lock.new-';

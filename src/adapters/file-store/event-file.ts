@@ -9,7 +9,7 @@ import { SerialQueue } from '../../async/serial-queue.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { tolerant } from '../../core/model/compatibility.ts';
 import { type EventView, eventViewSchema } from '../../core/model/views/views.ts';
-import { readWhole, replaceFile } from './files.ts';
+import { readWhole, writeWhole } from './files.ts';
 
 const FILE = 'events.jsonl';
 
@@ -58,7 +58,7 @@ export class EventFile {
       if (this.#isDamaged || this.#lines > limits.storedEvents) {
         const events = this.#present();
         this.#lines = events.length;
-        await replaceFile(this.#directory, FILE, formatLines(events));
+        await writeWhole(this.#directory, FILE, formatLines(events));
       } else await appendFile(join(this.#directory, FILE), formatLines(added), { mode: 0o600 });
       this.#isDamaged = false;
     } catch {

@@ -1,7 +1,9 @@
-/** Replaces files atomically and durably, and turns errors of the system into coded errors. */
-import { type FileHandle, mkdir, open, rename, rm, stat } from 'node:fs/promises';
+/** Reads and writes the files of the data directory, and turns system errors into coded errors. */
+import { mkdir, open, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
+import { replaceFile, syncFolder } from '../../io/replace-file.ts';
+import { systemCode } from '../../io/system-code.ts';
 
 const CODES: Readonly<Record<string, ErrorCode>> = {
   ENOSPC: 'disk_full',
@@ -18,10 +20,6 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
   EMFILE: 'unavailable',
   ENFILE: 'unavailable',
 };
-
-export function systemCode(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : '';
-}
 
 export function codedFileError(error: unknown): CodedError {
   if (error instanceof CodedError) return error;
@@ -57,60 +55,23 @@ export async function readWhole(path: string, maxBytes: number): Promise<Uint8Ar
   }
 }
 
-/**
- * The name of a file during its write. An interrupted write leaves it, and the next write replaces
- * it.
- */
-export function temporaryName(name: string): string {
-  return `.${name}.new`;
-}
-
-/**
- * After a crash the file has either its old or its new content. Once this resolves, the new content
- * is durable. Therefore it syncs first the content, then renames the file, then syncs the
- * directory. Only the owner can read the file, because documents contain keys.
- */
-export async function replaceFile(
+/** Replaces the file atomically and durably. Only the owner can read it: documents contain keys. */
+export async function writeWhole(
   directory: string,
   name: string,
   content: Uint8Array,
 ): Promise<void> {
-  const temporary = join(directory, temporaryName(name));
   try {
-    const file = await openNew(temporary);
-    try {
-      await file.writeFile(content);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(temporary, join(directory, name));
-    await syncDirectory(directory);
+    await replaceFile(join(directory, name), content);
   } catch (error) {
-    // The first error is the one to report.
-    await rm(temporary, { force: true }).catch(() => {});
     throw codedFileError(error);
-  }
-}
-
-/**
- * Removes the remains of an interrupted write first. Never follows a link, which could lead to any
- * file.
- */
-async function openNew(path: string): Promise<FileHandle> {
-  try {
-    return await open(path, 'wx', 0o600);
-  } catch (error) {
-    if (systemCode(error) !== 'EEXIST') throw error;
-    await rm(path);
-    return open(path, 'wx', 0o600);
   }
 }
 
 export async function removeFile(directory: string, name: string): Promise<void> {
   try {
     await rm(join(directory, name));
-    await syncDirectory(directory);
+    await syncFolder(directory);
   } catch (error) {
     if (systemCode(error) !== 'ENOENT') throw codedFileError(error);
   }
@@ -131,7 +92,7 @@ export async function makePrivateDirectory(directory: string): Promise<void> {
         if (systemCode(error) !== 'ENOENT') throw error;
         throw new CodedError('data_dir_read_only', `${directory} cannot be made there`, [], error);
       });
-      await syncDirectory(dirname(directory));
+      await syncFolder(dirname(directory));
     }
   } catch (error) {
     throw codedFileError(error);
@@ -147,7 +108,7 @@ async function makeOne(directory: string): Promise<boolean> {
     if (systemCode(error) === 'EEXIST' && (await isDirectory(directory))) return true;
     throw error;
   }
-  await syncDirectory(dirname(directory));
+  await syncFolder(dirname(directory));
   return true;
 }
 
@@ -156,13 +117,4 @@ function isDirectory(path: string): Promise<boolean> {
     (found) => found.isDirectory(),
     () => false,
   );
-}
-
-async function syncDirectory(directory: string): Promise<void> {
-  const handle = await open(directory, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }

@@ -4,9 +4,10 @@
  *   configs/NAME/KEY
  *   secrets/NAME/KEY    the folder is a link into memory
  */
-import { readdir, rename, rm, symlink } from 'node:fs/promises';
+import { readdir, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { limits } from '../../core/base/limits/limits.ts';
+import { replaceWith } from '../../io/replace-file.ts';
 import type { NodeFiles } from '../../ports/node-files.ts';
 import type { SecretFiles } from '../../ports/secret-files.ts';
 import {
@@ -14,8 +15,7 @@ import {
   makePrivateDirectory,
   readWhole,
   removeFile,
-  replaceFile,
-  temporaryName,
+  writeWhole,
 } from './files.ts';
 
 type Values = Readonly<Record<string, string>>;
@@ -53,11 +53,8 @@ export class FileNodeFiles implements NodeFiles {
     const [inMemory] = this.#secrets.write(name, files, null).folders;
     if (!inMemory) return;
     await makePrivateDirectory(folder);
-    const draft = join(folder, temporaryName(name));
     try {
-      await rm(draft, { force: true });
-      await symlink(inMemory.source, draft);
-      await rename(draft, join(folder, name));
+      await replaceWith(join(folder, name), (draft) => symlink(inMemory.source, draft));
     } catch (error) {
       throw codedFileError(error);
     }
@@ -76,7 +73,7 @@ async function writeConfig(folder: string, values: Values): Promise<void> {
     const content = new TextEncoder().encode(text);
     const present = await readWhole(join(folder, key), limits.documentBytes);
     if (present === null || !Buffer.from(present).equals(content))
-      await replaceFile(folder, key, content);
+      await writeWhole(folder, key, content);
   }
   for (const name of await readdir(folder))
     if (!Object.hasOwn(values, name)) await removeFile(folder, name);

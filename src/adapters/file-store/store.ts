@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { assertDocumentName, checkDocumentSize, type Store } from '../../ports/store.ts';
-import { makePrivateDirectory, readWhole, removeFile, replaceFile } from './files.ts';
+import { makePrivateDirectory, readWhole, removeFile, writeWhole } from './files.ts';
 
 export class FileStore implements Store {
   readonly #directory: string;
@@ -29,7 +29,7 @@ export class FileStore implements Store {
     const copy = new Uint8Array(content);
     await this.#changes.run(async () => {
       await makePrivateDirectory(this.#directory);
-      await replaceFile(this.#directory, name, copy);
+      await writeWhole(this.#directory, name, copy);
     });
   }
 

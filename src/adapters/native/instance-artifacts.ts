@@ -7,7 +7,7 @@
 import { constants } from 'node:fs';
 import { chmod, copyFile, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { linkOrCopy } from '../../formats/link-or-copy.ts';
+import { linkOrCopy } from '../../io/link-or-copy.ts';
 import type { PlacedArtifact } from '../../ports/runtime.ts';
 import { linkInWorkFolder } from './instance-files.ts';
 import type { InstanceFolders, RunAs } from './launcher.ts';

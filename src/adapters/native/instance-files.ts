@@ -4,7 +4,6 @@
  * separately, and links are refused. Files with secrets are elsewhere, in memory, and the working
  * folder has links to their folders.
  */
-import { randomBytes } from 'node:crypto';
 import {
   closeSync,
   constants,
@@ -12,13 +11,11 @@ import {
   mkdirSync,
   openSync,
   readSync,
-  renameSync,
   symlinkSync,
-  unlinkSync,
-  writeFileSync,
 } from 'node:fs';
 import { partsOf, requirePath, type SafePath } from '../../core/model/spec/paths.ts';
 import type { InstanceFile } from '../../core/model/spec/service.ts';
+import { replaceFileSync, replaceWithSync } from '../../io/replace-file.ts';
 import type { InstanceSecrets } from '../../ports/runtime.ts';
 import type { FileOwner } from '../../ports/secret-files.ts';
 import { fileFailure, ioErrorCode } from './io-errors.ts';
@@ -87,39 +84,15 @@ function inFolderOf<T>(
 function writeFile(folder: number, name: string, text: string, owner: FileOwner | null): boolean {
   const bytes = Buffer.from(text);
   if (readStart(at(folder, name), bytes.length + 1)?.equals(bytes)) return false;
-  const draft = draftOf(folder, name);
-  const file = openSync(
-    draft,
-    constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL | constants.O_NOFOLLOW,
-    0o600,
-  );
-  try {
-    if (owner) fchownSync(file, owner.uid, owner.gid);
-    writeFileSync(file, bytes);
-    renameSync(draft, at(folder, name));
-  } catch (error) {
-    unlinkSync(draft);
-    throw error;
-  } finally {
-    closeSync(file);
-  }
+  replaceFileSync(at(folder, name), bytes, { owner, isSharedFolder: true });
   return true;
 }
 
 /** Replaces the last link, because the target may have moved after a reboot. */
 function linkTo(target: string, folder: number, name: string): void {
-  const draft = draftOf(folder, name);
-  symlinkSync(target, draft);
-  try {
-    renameSync(draft, at(folder, name));
-  } catch (error) {
-    unlinkSync(draft);
-    throw error;
-  }
-}
-
-function draftOf(folder: number, name: string): string {
-  return at(folder, `.${name}.${randomBytes(6).toString('hex')}`);
+  replaceWithSync(at(folder, name), (draft) => symlinkSync(target, draft), {
+    isSharedFolder: true,
+  });
 }
 
 function enterFolder(folder: number, name: string, owner: FileOwner | null): number {

@@ -3,8 +3,9 @@
  * other user can reach it. Then the instances get a copy in the directory of their runtime.
  */
 import { constants } from 'node:fs';
-import { chmod, copyFile, rename } from 'node:fs/promises';
+import { chmod, copyFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { replaceWith } from '../../io/replace-file.ts';
 import { fileFailure } from './io-errors.ts';
 import type { RunAs } from './launcher.ts';
 import { findExecutable } from './linux/executable.ts';
@@ -34,12 +35,12 @@ export class OwnNode {
 
   /** Replaces the copy of an earlier run of tendril, which instances may still execute. */
   async #copyTo(file: string): Promise<void> {
-    const draft = `${file}.draft`;
     try {
-      // This link also leads to a program that was uninstalled after its start.
-      await copyFile('/proc/self/exe', draft, constants.COPYFILE_FICLONE);
-      await chmod(draft, 0o755);
-      await rename(draft, file);
+      await replaceWith(file, async (draft) => {
+        // This link also leads to a program that was uninstalled after its start.
+        await copyFile('/proc/self/exe', draft, constants.COPYFILE_FICLONE);
+        await chmod(draft, 0o755);
+      });
     } catch (error) {
       this.#copying = null;
       throw fileFailure(error, file);

@@ -6,10 +6,11 @@
  * cut ends the process as well, so the record is then worthless. Without the sync, starts are fast
  * and flash cards last longer.
  */
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod/mini';
 import { endpointSchema } from '../../core/model/messages/messages.ts';
+import { replaceFileSync } from '../../io/replace-file.ts';
 import { ioErrorCode } from './io-errors.ts';
 
 const recordSchema = z.object({
@@ -30,9 +31,7 @@ export type RunRecord = z.output<typeof recordSchema>;
 const FILE = 'instance.json';
 
 export function writeRecord(directory: string, record: RunRecord): void {
-  const temporary = join(directory, `${FILE}.new`);
-  writeFileSync(temporary, JSON.stringify(record), { mode: 0o600 });
-  renameSync(temporary, join(directory, FILE));
+  replaceFileSync(join(directory, FILE), JSON.stringify(record));
 }
 
 /** Returns `none` if it was never written, and `torn` if it cannot be read. */

@@ -10,7 +10,7 @@ import { createLocalJWKSet, errors, type JWSHeaderParameters } from 'jose';
 import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { askProvider, discoverProvider } from '../../formats/oidc-provider.ts';
+import { askProvider, discoverProvider } from '../../io/oidc-provider.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 

@@ -12,7 +12,7 @@ import { Agent, request as httpsRequest } from 'node:https';
 import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { FORWARDED_HEADER, LEADER_HEADER } from '../../core/model/messages/leadership.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
-import { completeUpgrade, upgradeHeaders } from '../../formats/web-socket-proxy.ts';
+import { completeUpgrade, upgradeHeaders } from '../../io/web-socket-proxy.ts';
 import { CLIENT_HEADER, clientAddressOf } from './client-address.ts';
 import { type ChildIdentity, dialReplicaOptions } from './dial.ts';
 

@@ -8,23 +8,12 @@
  * All folders belong to the user of tendril, so an instance cannot put a link there. It owns only
  * its files.
  */
-import { createHash, randomBytes } from 'node:crypto';
-import {
-  closeSync,
-  constants,
-  fchmodSync,
-  fchownSync,
-  fstatSync,
-  openSync,
-  readdirSync,
-  readSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { createHash } from 'node:crypto';
+import { closeSync, constants, fstatSync, openSync, readdirSync, readSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
 import type { InstanceFile } from '../../core/model/spec/service.ts';
+import { replaceFileSync } from '../../io/replace-file.ts';
 import type {
   FileOwner,
   SecretFiles,
@@ -80,19 +69,9 @@ function writeFile(folder: string, { path, text }: InstanceFile, owner: FileOwne
   const { uid, gid } = owner ?? ownUser();
   const target = join(folder, basename(path));
   if (hasContent(target, text, uid)) return false;
-  const draft = join(folder, `.${randomBytes(6).toString('hex')}`);
-  const file = openSync(draft, 'wx', 0o600);
-  try {
-    writeFileSync(file, text);
-    fchmodSync(file, owner ? 0o400 : 0o444);
-    fchownSync(file, uid, gid);
-    renameSync(draft, target);
-  } catch (error) {
-    rmSync(draft);
-    throw error;
-  } finally {
-    closeSync(file);
-  }
+  const mode = owner ? 0o400 : 0o444;
+  // The name of a secret's key may be that of a fixed draft.
+  replaceFileSync(target, text, { mode, owner: { uid, gid }, isSharedFolder: true });
   return true;
 }
 

@@ -6,9 +6,10 @@
  *      starts a version that has worked, whenever its power is cut.
  */
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
+import { mkdir, open, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { VERSION_PATTERN } from '../../core/base/versions.ts';
+import { replaceFile, syncFolder } from '../../io/replace-file.ts';
 
 /** In a package. Installed launchers start it, so it never changes. */
 export const PROGRAM_PATH = 'dist/tendril.js';
@@ -41,10 +42,7 @@ export class VersionFolders {
   }
 
   async makeCurrent(version: string): Promise<void> {
-    const draft = join(this.#directory, `${CURRENT}.new`);
-    await writeDurably(draft, Buffer.from(`${version}\n`));
-    await rename(draft, join(this.#directory, CURRENT));
-    await sync(this.#directory);
+    await replaceFile(join(this.#directory, CURRENT), `${version}\n`);
   }
 
   async unpack(version: string, files: ReadonlyMap<string, Uint8Array>): Promise<void> {
@@ -55,7 +53,7 @@ export class VersionFolders {
       await writeDurably(path, content);
       for (let up = dirname(path); !folders.has(up); up = dirname(up)) folders.add(up);
     }
-    for (const folder of folders) await sync(folder);
+    for (const folder of folders) await syncFolder(folder);
   }
 
   /** Removes all other versions. */
@@ -77,9 +75,4 @@ async function writeDurably(path: string, content: Uint8Array): Promise<void> {
   } finally {
     await file.close();
   }
-}
-
-async function sync(folder: string): Promise<void> {
-  const handle = await open(folder, 'r');
-  await handle.sync().finally(() => handle.close());
 }

@@ -12,7 +12,7 @@ import {
   isUpgrade,
   pickHeaders,
   upgradeHeaders,
-} from '../../formats/web-socket-proxy.ts';
+} from '../../io/web-socket-proxy.ts';
 import { type Api, callSignal, type RouteContext } from '../context.ts';
 import { sendStream } from '../streams.ts';
 import { superviseWebSocket } from '../web-sockets.ts';

@@ -4,8 +4,7 @@
  * Several programs may change it at once (the demo starts three orchestrators), so a program holds
  * a lock file while it reads, changes and replaces the file.
  */
-import { randomBytes } from 'node:crypto';
-import { mkdir, open, readFile, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, open, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod/mini';
@@ -15,6 +14,7 @@ import { NAMESPACE_HINT, NAMESPACE_PATTERN } from '../../core/base/namespaces.ts
 import { CodedError } from '../../core/model/errors.ts';
 import { oidcClientSchema } from '../../core/model/oidc.ts';
 import { validate } from '../../core/model/validation.ts';
+import { replaceFile } from '../../io/replace-file.ts';
 import { CLUSTER_PATH_HINT, isClusterPath } from './cluster-path.ts';
 
 /** `https://host:port`. */
@@ -150,23 +150,16 @@ export async function changeConfig(
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const unlock = await lock(`${path}.lock`);
   try {
-    await replaceFile(path, `${JSON.stringify(change(await loadConfig(place)), null, 2)}\n`);
+    await save(path, `${JSON.stringify(change(await loadConfig(place)), null, 2)}\n`);
   } finally {
     await unlock();
   }
 }
 
-async function replaceFile(path: string, text: string): Promise<void> {
-  const temporary = `${path}.${randomBytes(6).toString('hex')}`;
-  const file = await open(temporary, 'wx', 0o600);
+async function save(path: string, text: string): Promise<void> {
   try {
-    await file.writeFile(text);
-    await file.sync();
-    await file.close();
-    await rename(temporary, path);
+    await replaceFile(path, text, { isSharedFolder: true });
   } catch (error) {
-    await file.close();
-    await rm(temporary, { force: true });
     throw broken(path, `it cannot be written: ${(error as Error).message}`, error);
   }
 }

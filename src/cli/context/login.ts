@@ -9,7 +9,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type OidcClient, providerUrlSchema } from '../../core/model/oidc.ts';
-import { askProvider, discoverProvider } from '../../formats/oidc-provider.ts';
+import { askProvider, discoverProvider } from '../../io/oidc-provider.ts';
 import { Exit } from '../exit-codes.ts';
 import { printable, type Shell } from '../shell.ts';
 import {

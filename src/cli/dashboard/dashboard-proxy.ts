@@ -8,7 +8,7 @@ import { WebSocketServer } from 'ws';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError, ERRORS } from '../../core/model/errors.ts';
 import { DebugSocket, SOCKET_OPTIONS } from '../../formats/debug-socket.ts';
-import { asRequest, isUpgrade, pickHeaders } from '../../formats/web-socket-proxy.ts';
+import { asRequest, isUpgrade, pickHeaders } from '../../io/web-socket-proxy.ts';
 import { isRecord } from '../api/failures.ts';
 import type { ApiTransport } from '../api/transport.ts';
 import { LOOPBACK, listenOnLoopback } from '../loopback.ts';
@@ -60,7 +60,7 @@ export class DashboardProxy {
       else await this.#forward(request, response);
     } else if (url === '/session' && method === 'POST') await this.#signIn(request, response);
     else {
-      const { servePageFile } = await import('../../formats/page-files.ts');
+      const { servePageFile } = await import('../../io/page-files.ts');
       if (!(await servePageFile(request, response))) throw new CodedError('not_found', 'the file');
     }
   }

@@ -7,7 +7,7 @@ import { refuse } from '../../adapters/tls/leader-forwarding.ts';
 import { SecureServer } from '../../adapters/tls/secure-server.ts';
 import { bearerToken } from '../../api/access/authentication.ts';
 import { PAGE_PATH } from '../../core/model/views/page.ts';
-import { asRequest } from '../../formats/web-socket-proxy.ts';
+import { asRequest } from '../../io/web-socket-proxy.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { parseListen, portUrl } from '../up/listen.ts';
@@ -79,6 +79,6 @@ export class OrchestratorListener implements Subsystem {
 
 /** Each replica serves the dashboard itself, also without a leader. */
 async function servePage(request: IncomingMessage, response: ServerResponse): Promise<void> {
-  const { servePageFile } = await import('../../formats/page-files.ts');
+  const { servePageFile } = await import('../../io/page-files.ts');
   if (!(await servePageFile(request, response))) refuse(response, 'not_found', null);
 }

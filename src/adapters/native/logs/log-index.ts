@@ -11,10 +11,11 @@
  * Failed writes are ignored: the output then gets the next time that was stored.
  */
 import { constants } from 'node:fs';
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { formatTimestamp } from '../../../formats/timed-lines.ts';
+import { replaceFile } from '../../../io/replace-file.ts';
 
 const NEWLINE = 0x0a;
 const LINE = /^(\d{1,15}) (\d{1,15}|restart)\n/gm;
@@ -131,10 +132,8 @@ export class LogIndex {
       this.#restart = Math.min(Math.max(this.#restart, start), end);
       lines.push(this.#line(this.#restart, 'restart'));
     }
-    const temporary = `${this.#path}.new`;
-    await writeFile(temporary, lines.join(''), { flag: WRITE | constants.O_TRUNC, mode: 0o640 })
-      .then(() => rename(temporary, this.#path))
-      .catch(() => undefined);
+    const options = { mode: 0o640, isDurable: false };
+    await replaceFile(this.#path, lines.join(''), options).catch(() => undefined);
   }
 
   #line(position: number, value: number | 'restart'): string {

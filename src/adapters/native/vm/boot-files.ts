@@ -6,11 +6,12 @@
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { chmod, chown, open, rename } from 'node:fs/promises';
+import { chmod, chown, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { replaceWith } from '../../../io/replace-file.ts';
 import { fileFailure } from '../io-errors.ts';
 import type { RunAs } from '../launcher.ts';
 import { withoutFiles } from '../linux/exec-chain.ts';
@@ -113,11 +114,11 @@ async function createEmptyImage(path: string, bytes: number): Promise<void> {
   const qemuImg = findOnNode('qemu-img');
   if (qemuImg === null)
     throw new CodedError('runtime_missing', 'qemu-img is not installed (package qemu-utils)');
-  const draft = `${path}.new`;
   const [shell = '', ...words] = withoutFiles();
-  const command = [qemuImg, 'create', '-q', '-f', 'qcow2', draft, String(bytes)];
-  await promisify(execFile)(shell, [...words, ...command], { env: { LC_ALL: 'C' } });
-  await rename(draft, path);
+  await replaceWith(path, (draft) => {
+    const command = [qemuImg, 'create', '-q', '-f', 'qcow2', draft, String(bytes)];
+    return promisify(execFile)(shell, [...words, ...command], { env: { LC_ALL: 'C' } });
+  });
 }
 
 async function readHeader(path: string): Promise<{ header: Buffer; size: number }> {

@@ -12,7 +12,7 @@ import { senderOf } from '../../../api/sender.ts';
 import { superviseWebSocket } from '../../../api/web-sockets.ts';
 import { namespaceOfTarget } from '../../../core/access/scopes.ts';
 import type { ErrorCode } from '../../../core/model/errors.ts';
-import { isUpgrade } from '../../../formats/web-socket-proxy.ts';
+import { isUpgrade } from '../../../io/web-socket-proxy.ts';
 import {
   type DebugAction,
   debugCommandSchema,

@@ -4,13 +4,13 @@
  *  M1. Nothing is written outside the target. No link is created or followed below it.
  *  M2. A file replaces an older one only when it is complete.
  */
-import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { lstat, mkdir, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { dirname, join, resolve, sep } from 'node:path';
+import { lstat, mkdir, realpath, stat } from 'node:fs/promises';
+import { join, resolve, sep } from 'node:path';
 import { HintedError } from '../../../cli/hinted-error.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { segmentsOf, type TarEntry } from '../../../formats/tar.ts';
+import { replaceFile } from '../../../io/replace-file.ts';
 import { copyFailure } from './copy-failure.ts';
 
 /** Matches a part of a path that is not the name of one file. Windows has another separator. */
@@ -40,7 +40,7 @@ export async function unpack(
     try {
       path = await localPath(target, top, entry.path);
       if (entry.kind === 'folder') await makeFolder(path, entry.mode);
-      else if (entry.kind === 'file') await replaceFile(path, entry.content, entry.mode);
+      else if (entry.kind === 'file') await unpackFile(path, entry.content, entry.mode);
       else if (entry.kind === 'hardlink')
         await copyEarlierFile(await localPath(target, top, entry.target), path, entry.mode);
       else if (isFirst) throw new CodedError('copy_failed', 'the source is no file or folder');
@@ -88,17 +88,11 @@ async function makeFolder(path: string, mode: number): Promise<void> {
 
 async function copyEarlierFile(source: string, path: string, mode: number): Promise<void> {
   await checkKind(source, 'file');
-  await replaceFile(path, createReadStream(source), mode);
+  await unpackFile(path, createReadStream(source), mode);
 }
 
 /** The file never gets the setuid bit. */
-async function replaceFile(path: string, content: TarEntry['content'], mode: number) {
+async function unpackFile(path: string, content: TarEntry['content'], mode: number) {
   if (await exists(path)) await checkKind(path, 'file');
-  const draft = join(dirname(path), `.tendril-${randomUUID()}`);
-  try {
-    await writeFile(draft, content, { flag: 'wx', mode: mode & 0o777 });
-    await rename(draft, path);
-  } finally {
-    await rm(draft, { force: true });
-  }
+  await replaceFile(path, content, { mode: mode & 0o777, isDurable: false, isSharedFolder: true });
 }

@@ -27,7 +27,8 @@ import { freeBytesOf } from '../../../../core/base/free-space.ts';
 import { limits } from '../../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
 import { type FolderFile, subfoldersOf } from '../../../../core/model/spec/artifact.ts';
-import { linkOrCopy } from '../../../../formats/link-or-copy.ts';
+import { linkOrCopy } from '../../../../io/link-or-copy.ts';
+import { syncFolder } from '../../../../io/replace-file.ts';
 import type { BlobDraft, BlobStore } from '../../../../ports/blob-store.ts';
 import type { StoredBlob } from '../../core/eviction.ts';
 import { codedBlobError, isMissing } from './blob-errors.ts';
@@ -197,8 +198,7 @@ export class FileBlobStore implements BlobStore {
     // Instances have links to the stored file, so a replacement would take the space twice.
     if (await this.has(hash)) await rm(part);
     else await rename(part, this.pathOf(hash));
-    const directory = await open(this.#directory, 'r');
-    await directory.sync().finally(() => directory.close());
+    await syncFolder(this.#directory);
   }
 }
 

@@ -1,0 +1,146 @@
+/**
+ * Replaces files atomically: the new content goes into a draft in the same folder, which is then
+ * renamed. Readers see the old file or the new one, and a failed write leaves no draft behind.
+ * Links at the path or at the draft are never followed. Errors are Node's own.
+ */
+import {
+  closeSync,
+  fchmodSync,
+  fchownSync,
+  openSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { open, rename, rm, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { systemCode } from './system-code.ts';
+
+const OWNER_ONLY = 0o600;
+
+export interface DraftOptions {
+  /**
+   * Set this if others write to the folder too. The draft then gets an unpredictable name. By
+   * default its name is fixed, so that the next write cleans up after a crash.
+   */
+  readonly isSharedFolder?: boolean;
+}
+
+export interface ReplaceOptions extends DraftOptions {
+  /** Default: 0o600. The umask applies. */
+  readonly mode?: number;
+  /** Default: true. False skips both syncs, so a power cut may leave the file empty or stale. */
+  readonly isDurable?: boolean;
+}
+
+/** Syncs the draft, renames it, and syncs the folder. The result then survives a power cut. */
+export async function replaceFile(
+  path: string,
+  content: string | Uint8Array | Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  options: ReplaceOptions = {},
+): Promise<void> {
+  const { mode = OWNER_ONLY, isDurable = true } = options;
+  const write = async (draft: string): Promise<void> => {
+    const file = await open(draft, 'wx', mode);
+    try {
+      await writeFile(file, content);
+      if (isDurable) await file.sync();
+    } finally {
+      await file.close();
+    }
+  };
+  await replaceWith(path, write, options);
+  if (isDurable) await syncFolder(dirname(path));
+}
+
+/**
+ * Replaces `path` with the file or link that `create` makes at `draft`. Nothing is synced. If
+ * `create` finds the draft of an interrupted write (`EEXIST`), it is called once more without it.
+ */
+export async function replaceWith(
+  path: string,
+  create: (draft: string) => Promise<unknown>,
+  options: DraftOptions = {},
+): Promise<void> {
+  const draft = draftPath(path, options);
+  try {
+    await create(draft).catch(async (error: unknown) => {
+      if (systemCode(error) !== 'EEXIST') throw error;
+      await rm(draft);
+      await create(draft);
+    });
+    await rename(draft, path);
+  } catch (error) {
+    await rm(draft, { force: true }).catch(() => undefined); // the first error is the cause
+    throw error;
+  }
+}
+
+export interface ReplaceSyncOptions extends DraftOptions {
+  /** The exact mode, whatever the umask is. Default: 0o600, less the umask. */
+  readonly mode?: number;
+  readonly owner?: { readonly uid: number; readonly gid: number } | null;
+}
+
+/** The blocking form of `replaceFile`. It never syncs, which would stall the event loop. */
+export function replaceFileSync(
+  path: string,
+  content: string | Uint8Array,
+  options: ReplaceSyncOptions = {},
+): void {
+  const { mode, owner } = options;
+  const write = (draft: string): void => {
+    const file = openSync(draft, 'wx', OWNER_ONLY);
+    try {
+      writeFileSync(file, content);
+      if (mode !== undefined) fchmodSync(file, mode);
+      if (owner) fchownSync(file, owner.uid, owner.gid);
+    } finally {
+      closeSync(file);
+    }
+  };
+  replaceWithSync(path, write, options);
+}
+
+/** The blocking form of `replaceWith`. */
+export function replaceWithSync(
+  path: string,
+  create: (draft: string) => void,
+  options: DraftOptions = {},
+): void {
+  const draft = draftPath(path, options);
+  try {
+    try {
+      create(draft);
+    } catch (error) {
+      if (systemCode(error) !== 'EEXIST') throw error;
+      rmSync(draft);
+      create(draft);
+    }
+    renameSync(draft, path);
+  } catch (error) {
+    try {
+      rmSync(draft, { force: true });
+    } catch {
+      // The first error is the cause.
+    }
+    throw error;
+  }
+}
+
+/** Makes the creation, renaming or removal of the folder's entries durable. */
+export async function syncFolder(folder: string): Promise<void> {
+  const handle = await open(folder, 'r');
+  await handle.sync().finally(() => handle.close());
+}
+
+/** The name of the draft that an interrupted write of the file `name` leaves behind. */
+export function draftName(name: string): string {
+  return `.${name}.new`;
+}
+
+function draftPath(path: string, { isSharedFolder }: DraftOptions): string {
+  // The global `crypto` loads on first use, which keeps it out of the launcher.
+  const name = isSharedFolder ? `.tendril-${crypto.randomUUID()}` : draftName(basename(path));
+  return join(dirname(path), name);
+}
