@@ -5,9 +5,11 @@ import { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ApiClient } from '../cli/api/api-client.ts';
 import { readManifests } from '../cli/manifest/read-manifests.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { runtimesOf } from '../core/model/spec/runtime-names.ts';
 import { type ServiceResource, serviceSchema } from '../core/model/spec/service.ts';
 import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
+import { readBody, sendRequest } from '../io/http-client.ts';
 import { EXAMPLES, EXAMPLES_DIRECTORY, RUNTIME_NEEDS } from './plan.ts';
 
 const CHECK_MS = 20;
@@ -74,9 +76,10 @@ export async function ask({ endpoints }: InstanceView): Promise<string | null> {
   const [endpoint] = endpoints;
   if (!endpoint) return null;
   try {
-    const answer = await fetch(urlOf(endpoint), { signal: AbortSignal.timeout(HTTP_TIMEOUT_MS) });
-    const text = await answer.text();
-    return answer.ok ? text.trim() : null;
+    const signal = AbortSignal.timeout(HTTP_TIMEOUT_MS);
+    const response = await sendRequest({ to: new URL(urlOf(endpoint)), signal });
+    const body = await readBody(response, limits.responseBodyBytes);
+    return response.statusCode === 200 ? body.toString().trim() : null;
   } catch {
     return null;
   }

@@ -1,16 +1,11 @@
-/**
- * Requests to an OpenID Connect provider, from orchestrators and from the command line. They use
- * `node:https`, because `fetch` takes 20 MB more.
- */
-import { once } from 'node:events';
-import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+/** Requests to an OpenID Connect provider, from orchestrators and from the command line. */
 import * as z from 'zod/mini';
 import { limits } from '../core/base/limits/limits.ts';
 import { parseJson } from '../core/base/parse-json.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { providerUrlSchema } from '../core/model/oidc.ts';
 import { validate } from '../core/model/validation.ts';
+import { BodyTooLarge, readBody, sendRequest } from './http-client.ts';
 
 /** OpenID Connect Discovery 1.0, section 3, and RFC 8628, section 4. */
 const metadataSchema = z.object({
@@ -40,6 +35,7 @@ export async function askProvider<Answer>(
   form?: Readonly<Record<string, string>>,
 ): Promise<Answer> {
   const { status, text } = await send(url, form).catch((error: NodeJS.ErrnoException) => {
+    if (error instanceof BodyTooLarge) throw failure(url, 'its answer is too large');
     throw failure(url, error.name === 'AbortError' ? 'no answer in time' : error.message);
   });
   const answer = validate(schema, parseJson(text));
@@ -50,26 +46,18 @@ export async function askProvider<Answer>(
 }
 
 async function send(url: string, form: Readonly<Record<string, string>> | undefined) {
-  const request = (new URL(url).protocol === 'https:' ? httpsRequest : httpRequest)(url, {
+  const response = await sendRequest({
+    to: new URL(url),
     method: form ? 'POST' : 'GET',
     headers: {
       accept: 'application/json',
       ...(form && { 'content-type': 'application/x-www-form-urlencoded' }),
     },
-    agent: false,
+    body: form && new URLSearchParams(form).toString(),
     signal: AbortSignal.timeout(limits.oidcAnswerMs),
   });
-  // After the answer has begun, its reader gets the error.
-  request.on('error', () => undefined).end(form && new URLSearchParams(form).toString());
-  const [response] = (await once(request, 'response')) as [IncomingMessage];
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > limits.oidcAnswerBytes) throw new Error('its answer is too large');
-    chunks.push(chunk);
-  }
-  return { status: response.statusCode, text: Buffer.concat(chunks).toString() };
+  const body = await readBody(response, limits.oidcAnswerBytes);
+  return { status: response.statusCode, text: body.toString() };
 }
 
 function failure(url: string, problem: string): CodedError {

@@ -8,19 +8,13 @@
  *    aborts.
  */
 
-import {
-  type ClientRequest,
-  Agent as HttpAgent,
-  request as httpRequest,
-  type IncomingMessage,
-  type RequestOptions,
-} from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import type { Agent, IncomingMessage } from 'node:http';
 import * as z from 'zod/mini';
 import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { BodyTooLarge, createAgent, readBody, sendRequest } from '../../io/http-client.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { EtcdEndpoint } from './address.ts';
 import { answeredError, connectionError, EtcdError, isTrouble } from './etcd-error.ts';
@@ -53,8 +47,7 @@ const tokenSchema = z.object({ token: z.string() });
 export class EtcdGateway {
   readonly #clock: Clock;
   readonly #access: EtcdAccess;
-  readonly #agent: HttpAgent;
-  readonly #options: RequestOptions;
+  readonly #agent: Agent;
   #current = 0;
   #token: Promise<string> | null = null;
   #hasAnswered = false;
@@ -71,15 +64,14 @@ export class EtcdGateway {
     };
     this.#agent =
       tls === null
-        ? new HttpAgent(keepAlive)
-        : new HttpsAgent({
+        ? createAgent('http:', keepAlive)
+        : createAgent('https:', {
             ...keepAlive,
             ca: tls.ca,
             cert: tls.certificate,
             key: tls.key,
             minVersion: 'TLSv1.2',
           });
-    this.#options = { agent: this.#agent, method: 'POST' };
   }
 
   /**
@@ -119,9 +111,7 @@ export class EtcdGateway {
     try {
       const token = await this.#tokenOf(endpoint, signal);
       if (signal.aborted) return;
-      const response = await answerTo(
-        this.#ask(endpoint, path, JSON.stringify(body), token, signal),
-      );
+      const response = await this.#send(endpoint, path, JSON.stringify(body), token, signal);
       try {
         for await (const line of lines(response, nameOf(endpoint))) {
           const message = schema.safeParse(resultOf(endpoint, response, line));
@@ -232,12 +222,8 @@ export class EtcdGateway {
     signal?: AbortSignal,
   ): Promise<unknown> {
     const host = nameOf(endpoint);
-    const outgoing = this.#ask(endpoint, path, body, token);
-    let abortError: EtcdError | null = null;
-    const abort = (why: string): void => {
-      abortError ??= new EtcdError('away', `${host} ${why}`);
-      outgoing.destroy(abortError);
-    };
+    const ended = new AbortController();
+    const abort = (why: string): void => ended.abort(new EtcdError('away', `${host} ${why}`));
     const onAbort = (): void => abort('was not waited for');
     const cancelTimer = this.#clock.startTimer(limits.etcdRequestTimeoutMs, () =>
       abort(`did not answer within ${limits.etcdRequestTimeoutMs / 1_000} s`),
@@ -247,49 +233,45 @@ export class EtcdGateway {
     signal?.addEventListener('abort', onAbort);
     if (signal?.aborted) onAbort();
     try {
-      const response = await answerTo(outgoing);
+      const response = await this.#send(endpoint, path, body, token, ended.signal);
       this.#hasAnswered = true;
-      return resultOf(endpoint, response, await textOf(response, host));
+      return resultOf(
+        endpoint,
+        response,
+        (await readBody(response, limits.responseBodyBytes)).toString(),
+      );
     } catch (error) {
-      throw abortError ?? connectionError(host, error, this.#tlsHint);
+      if (ended.signal.aborted) throw ended.signal.reason;
+      if (error instanceof BodyTooLarge)
+        throw new CodedError('unreachable', `the answer of ${host} is too large`);
+      throw connectionError(host, error, this.#tlsHint);
     } finally {
       cancelTimer();
       signal?.removeEventListener('abort', onAbort);
     }
   }
 
-  #ask(
-    { host, port }: EtcdEndpoint,
+  #send(
+    endpoint: EtcdEndpoint,
     path: string,
     body: string,
     token: string | null,
-    signal?: AbortSignal,
-  ): ClientRequest {
-    const headers = {
-      'content-type': 'application/json',
-      'content-length': Buffer.byteLength(body),
-      ...(token === null ? {} : { authorization: token }),
-    };
-    const request = this.#access.tls === null ? httpRequest : httpsRequest;
-    const outgoing = request({
-      ...this.#options,
-      host,
-      port,
+    signal: AbortSignal,
+  ): Promise<IncomingMessage> {
+    return sendRequest({
+      to: new URL(`${this.#access.tls === null ? 'http' : 'https'}://${nameOf(endpoint)}`),
+      method: 'POST',
       path,
-      headers,
-      ...(signal === undefined ? {} : { signal }),
+      headers: {
+        'content-type': 'application/json',
+        ...(token !== null && { authorization: token }),
+      },
+      body,
+      agent: this.#agent,
+      signal,
+      onSocket: (socket) => socket.setNoDelay(),
     });
-    outgoing.setNoDelay(true);
-    outgoing.end(body);
-    return outgoing;
   }
-}
-
-function answerTo(outgoing: ClientRequest): Promise<IncomingMessage> {
-  return new Promise((resolve, reject) => {
-    outgoing.on('response', resolve);
-    outgoing.on('error', reject);
-  });
 }
 
 function nameOf({ host, port }: EtcdEndpoint): string {
@@ -316,24 +298,6 @@ function resultOf(endpoint: EtcdEndpoint, response: IncomingMessage, text: strin
 
 function isFailure(answer: unknown): boolean {
   return typeof answer === 'object' && answer !== null && 'error' in answer;
-}
-
-/**
- * Uses events, which take half the time of an asynchronous iterator. Every append has an answer.
- */
-function textOf(response: IncomingMessage, host: string): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const chunks: Uint8Array[] = [];
-    let bytes = 0;
-    response.on('data', (chunk: Uint8Array) => {
-      bytes += chunk.length;
-      chunks.push(chunk);
-      if (bytes > limits.responseBodyBytes)
-        response.destroy(new CodedError('unreachable', `the answer of ${host} is too large`));
-    });
-    response.on('end', () => resolve(Buffer.concat(chunks).toString()));
-    response.on('error', reject);
-  });
 }
 
 async function* lines(response: IncomingMessage, host: string): AsyncGenerator<string> {

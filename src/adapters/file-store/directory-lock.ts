@@ -18,9 +18,10 @@
  */
 import { randomBytes } from 'node:crypto';
 import { type FileHandle, open, readdir, rename, rm } from 'node:fs/promises';
-import { connect, createServer, type Server } from 'node:net';
+import { createServer, type Server } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CodedError } from '../../core/model/errors.ts';
+import { dial } from '../../io/dial.ts';
 import { systemCode } from '../../io/system-code.ts';
 import { codedFileError } from './files.ts';
 
@@ -159,7 +160,7 @@ async function ask(place: string, name: string): Promise<OtherClaim | null> {
   const path = `${place}/${name}`;
   const answer = await new Promise<string | null>((resolve) => {
     let text = '';
-    const connection = connect(path);
+    const connection = dial({ path });
     connection.setEncoding('utf8').on('data', (part) => {
       text += part;
     });

@@ -4,14 +4,14 @@
  * also explains failures of the connection in plain text.
  */
 import type { IncomingMessage } from 'node:http';
-import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
+import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import { WebSocket } from 'ws';
 import { limits } from '../../core/base/limits/limits.ts';
 import { isServerAddress } from '../../core/base/urls.ts';
 import { CodedError, ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { LEADER_HEADER } from '../../core/model/messages/leadership.ts';
+import { addressOf, dial } from '../../io/dial.ts';
 import { streamOf } from './web-socket-stream.ts';
 
 /** The authority, the client's certificate and key, and the check of the server's identity. */
@@ -43,15 +43,8 @@ export function parseAddress(text: string): URL {
 }
 
 export function openTransport(url: URL, tls: TlsOptions): BrokerTransport {
-  const host = url.hostname.replace(/^\[|\]$/g, '');
   const webSocket = url.protocol === 'wss:';
-  const socket = connect({
-    ...tls,
-    host,
-    port: Number(url.port || (webSocket ? 443 : 8883)),
-    ...(isIP(host) ? {} : { servername: host }),
-    minVersion: 'TLSv1.3',
-  });
+  const socket = dial(addressOf(url, webSocket ? 443 : 8883), { ...tls, minVersion: 'TLSv1.3' });
   // Sends small messages at once. With Nagle's algorithm a message waits for the acknowledgement of
   // the previous one, up to 40 ms.
   socket.setNoDelay();

@@ -2,16 +2,14 @@
  * Asks a program on this machine over HTTP. The request goes to the loopback address, so a lost
  * network does not look like a lost program.
  */
-import { request } from 'node:http';
 import { limits } from '../../core/base/limits/limits.ts';
-import { ok, type Result, refused } from '../../core/base/result.ts';
+import { ok, refused } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { NoResponse, sendRequest } from '../../io/http-client.ts';
 import type { HttpProbe } from '../../ports/http-probe.ts';
 import { ioErrorCode } from './io-errors.ts';
 
 const HOST = '127.0.0.1';
-/** Answers with a status below 200, such as "Early Hints", come before the real one. */
-const EARLY_ANSWERS = 8;
 
 const PROBLEMS: Readonly<Record<string, string>> = {
   ABORT_ERR: 'no answer in time',
@@ -22,37 +20,22 @@ const PROBLEMS: Readonly<Record<string, string>> = {
 };
 
 export const httpProbe: HttpProbe = {
-  get(port, path, signal) {
-    return new Promise<Result<number, string>>((resolve, reject) => {
-      const headers = { 'user-agent': 'tendril' };
-      const maxHeaderSize = limits.healthHeaderBytes;
-      const sent = request({
-        host: HOST,
-        port,
+  async get(port, path, signal) {
+    try {
+      const response = await sendRequest({
+        to: new URL(`http://${HOST}:${port}`),
         path,
+        headers: { 'user-agent': 'tendril' },
+        maxHeaderBytes: limits.healthHeaderBytes,
         signal,
-        headers,
-        maxHeaderSize,
-        agent: false,
       });
-      let earlyAnswers = 0;
-      sent.on('information', () => {
-        earlyAnswers += 1;
-        if (earlyAnswers > EARLY_ANSWERS) sent.destroy();
-      });
-      sent.once('response', (response) => {
-        resolve(ok(response.statusCode ?? 0));
-        response.on('error', () => undefined).destroy();
-      });
-      sent.on('error', (error) => {
-        const code = ioErrorCode(error);
-        const problem = PROBLEMS[code] ?? (code.startsWith('HPE_') ? 'the answer is not HTTP' : '');
-        if (problem === '') reject(new CodedError('unavailable', error.message, [], error));
-        else resolve(refused(problem));
-      });
-      // Without an error, for example after a switch to another protocol.
-      sent.once('close', () => resolve(refused('no answer')));
-      sent.end();
-    });
+      return ok(response.destroy().statusCode ?? 0);
+    } catch (error) {
+      if (error instanceof NoResponse) return refused('no answer');
+      const code = ioErrorCode(error);
+      const problem = PROBLEMS[code] ?? (code.startsWith('HPE_') ? 'the answer is not HTTP' : '');
+      if (problem !== '') return refused(problem);
+      throw new CodedError('unavailable', (error as Error).message, [], error);
+    }
   },
 };

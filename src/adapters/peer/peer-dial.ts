@@ -3,6 +3,7 @@ import type { ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Replica, ReplicaId } from '../../core/raft/membership.ts';
+import { createAgent } from '../../io/http-client.ts';
 import { openRelayed, RelayAgent } from './peer-relay.ts';
 
 const PATH = '/peer';
@@ -36,12 +37,12 @@ export function openPeerWebSocket(
   { to, relay, number, tls }: PeerDialInit,
   onReached: () => void = () => undefined,
 ): WebSocket {
-  const agent =
-    relay &&
-    new RelayAgent(() => openRelayed({ url: relay.url, tls: tls(relay.id) }, to.id), tls(to.id));
+  const agent = relay
+    ? new RelayAgent(() => openRelayed({ url: relay.url, tls: tls(relay.id) }, to.id), tls(to.id))
+    : createAgent('https:');
   return new WebSocket(`${to.url.replace(/^https:/, 'wss:')}${PATH}`, [PROTOCOL], {
     ...tls(to.id),
-    ...(agent && { agent }),
+    agent,
     headers: {
       [DIAL_HEADER]: String(number),
       [BACK_HEADER]: 'yes',

@@ -7,13 +7,16 @@
  * nothing and cannot pose as one of them.
  */
 import type { ClientRequestArgs } from 'node:http';
-import { Agent, request as httpsRequest } from 'node:https';
-import { connect, Socket } from 'node:net';
+import { Agent } from 'node:https';
+import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { ErrorCode } from '../../core/model/errors.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
+import { addressOf, dial, startTls } from '../../io/dial.ts';
+import { sendRequest } from '../../io/http-client.ts';
+import { isUpgrade } from '../../io/web-socket-proxy.ts';
 
 export const RELAY_PATH = '/peer/';
 const PROTOCOL = 'tendril-peer-relay';
@@ -30,27 +33,16 @@ export interface RelayAddress {
 }
 
 /** Opens a stream to the TLS port of replica `to` through a relay. */
-export function openRelayed({ url, tls }: RelayAddress, to: ReplicaId): Promise<Duplex> {
-  return new Promise((resolve, reject) => {
-    const request = httpsRequest(new URL(RELAY_PATH + to, url), {
-      ...tls,
-      agent: false,
-      timeout: ANSWER_TIMEOUT_MS,
-      headers: { connection: 'Upgrade', upgrade: PROTOCOL },
-    });
-    request.once('upgrade', (_answer, socket, head) => {
-      socket.setTimeout(0);
-      socket.on('error', () => socket.destroy());
-      if (head.length > 0) socket.unshift(head);
-      resolve(socket);
-    });
-    request.once('response', ({ statusCode }) =>
-      request.destroy(new Error(`the relay answered with status ${statusCode}`)),
-    );
-    request.once('timeout', () => request.destroy(new Error('the relay does not answer')));
-    request.on('error', reject);
-    request.end();
+export async function openRelayed({ url, tls }: RelayAddress, to: ReplicaId): Promise<Duplex> {
+  const response = await sendRequest({
+    to: new URL(RELAY_PATH + to, url),
+    headers: { connection: 'Upgrade', upgrade: PROTOCOL },
+    tls,
+    idleTimeoutMs: ANSWER_TIMEOUT_MS,
   });
+  if (isUpgrade(response)) return response.socket;
+  response.destroy();
+  throw new Error(`the relay answered with status ${response.statusCode}`);
 }
 
 /** Connects HTTP requests with a replica through a relay. `tls`: for the replica. */
@@ -68,7 +60,7 @@ export class RelayAgent extends Agent {
     _options: ClientRequestArgs,
     done: (error: Error | null, stream?: Duplex) => void,
   ): undefined {
-    this.#open().then((socket) => done(null, connectTls({ ...this.#tls, socket })), done);
+    this.#open().then((socket) => done(null, startTls(socket, this.#tls)), done);
   }
 }
 
@@ -88,9 +80,7 @@ export class PeerRelay {
   /** Connects the requesting replica with the one at this address. */
   passOn(request: RelayRequest, url: string): void {
     if (!this.#admit(request)) return;
-    const { hostname, port } = new URL(url);
-    const host = hostname.replace(/^\[|\]$/g, '');
-    const to = connect({ host, port: Number(port || 443), timeout: CONNECT_TIMEOUT_MS });
+    const to = dial({ ...addressOf(new URL(url), 443), timeout: CONNECT_TIMEOUT_MS });
     const refuse = () => request.refuse('unreachable');
     const giveUp = () => to.destroy();
     request.socket.once('close', giveUp);

@@ -3,12 +3,12 @@
  * it. A replica reaches a child that is linked to another replica at that replica's
  * `/v1/replicas/streams/<child>`.
  */
-import { Agent } from 'node:https';
 import type { Duplex } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
 import { createWebSocketStream, WebSocket } from 'ws';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { createAgent } from '../../io/http-client.ts';
 
 /**
  * Long enough for a TLS handshake over a slow link, and short enough to try another replica before
@@ -24,7 +24,7 @@ export const REPLICA_STREAMS_PATH = '/v1/replicas/streams/';
  * refused.
  */
 export function dialBack(parentUrl: string, id: string, tls: ConnectionOptions): Promise<Duplex> {
-  return dial(new URL(STREAMS_PATH + id, parentUrl), tls);
+  return openStream(new URL(STREAMS_PATH + id, parentUrl), tls);
 }
 
 /** Opens a stream to a child through the replica that has the link to it. */
@@ -33,18 +33,18 @@ export function dialThrough(
   child: string,
   tls: ConnectionOptions,
 ): Promise<Duplex> {
-  return dial(new URL(REPLICA_STREAMS_PATH + child, replicaUrl), tls);
+  return openStream(new URL(REPLICA_STREAMS_PATH + child, replicaUrl), tls);
 }
 
 /** Opens a stream at this path. */
 export function dialPath(parentUrl: string, path: string, tls: ConnectionOptions): Promise<Duplex> {
-  return dial(new URL(path, parentUrl), tls);
+  return openStream(new URL(path, parentUrl), tls);
 }
 
-function dial(url: URL, tls: ConnectionOptions): Promise<Duplex> {
+function openStream(url: URL, tls: ConnectionOptions): Promise<Duplex> {
   url.protocol = 'wss:';
   const webSocket = new WebSocket(url, {
-    agent: new Agent(tls),
+    agent: createAgent('https:', tls),
     perMessageDeflate: false,
     maxPayload: limits.uplinkMessageBytes,
     handshakeTimeout: DIAL_TIMEOUT_MS,

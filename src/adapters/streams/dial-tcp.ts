@@ -1,11 +1,12 @@
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { dial } from '../../io/dial.ts';
 
 /** Rejects with `unreachable`. */
 export function dialTcp(host: string, port: number): Promise<Socket> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ host, port, allowHalfOpen: true, noDelay: true });
+    const socket = dial({ host, port, allowHalfOpen: true, noDelay: true });
     const fail = (problem: string): void => {
       socket.destroy();
       reject(new CodedError('unreachable', `${host}:${port} (${problem})`));

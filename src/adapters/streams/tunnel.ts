@@ -3,7 +3,6 @@
  * of its own, so a slow reader delays only itself. The side that asks for the tunnel opens the
  * streams.
  */
-import { request as httpRequest } from 'node:http';
 import {
   type ClientHttp2Session,
   connect,
@@ -17,6 +16,8 @@ import type { Duplex } from 'node:stream';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError, type ErrorCode, withoutTitle } from '../../core/model/errors.ts';
 import { FINAL_REFUSALS, TUNNEL_PATH } from '../../core/model/messages/connections.ts';
+import { sendRequest } from '../../io/http-client.ts';
+import { isUpgrade } from '../../io/web-socket-proxy.ts';
 import { FIRST_WINDOWS } from '../../services/connections/core/receive-windows.ts';
 import { FlowControl } from './flow-control.ts';
 
@@ -71,28 +72,23 @@ export class Tunnel {
   }
 
   /** Asks an HTTP server at the other end for a tunnel. Rejects with a `CodedError`. */
-  static request(connection: Duplex, host: string): Promise<Tunnel> {
-    return new Promise((resolve, reject) => {
-      const fail = (problem: string): void => {
-        connection.destroy();
-        reject(new CodedError('unreachable', `${host} (${problem})`));
-      };
-      const timer = setTimeout(() => fail('no answer'), limits.tunnelOpenMs);
-      const outgoing = httpRequest({
+  static async request(connection: Duplex, host: string): Promise<Tunnel> {
+    const signal = AbortSignal.timeout(limits.tunnelOpenMs);
+    const headers = { host, connection: 'Upgrade', upgrade: PROTOCOL };
+    try {
+      const response = await sendRequest({
+        to: { connection },
         path: TUNNEL_PATH,
-        headers: { host, connection: 'Upgrade', upgrade: PROTOCOL },
-        createConnection: () => connection,
+        headers,
+        signal,
       });
-      outgoing.once('close', () => clearTimeout(timer));
-      outgoing.once('upgrade', (_answer, _socket, head) => {
-        clearTimeout(timer);
-        if (head.length > 0) connection.unshift(head);
-        resolve(new Tunnel(connection));
-      });
-      outgoing.once('response', (answer) => fail(`status ${answer.statusCode}`));
-      outgoing.once('error', (error) => fail(error.message));
-      outgoing.end();
-    });
+      if (!isUpgrade(response)) throw new Error(`status ${response.statusCode}`);
+    } catch (error) {
+      connection.destroy();
+      const problem = signal.aborted ? 'no answer' : (error as Error).message;
+      throw new CodedError('unreachable', `${host} (${problem})`);
+    }
+    return new Tunnel(connection);
   }
 
   get isClosed(): boolean {

@@ -4,7 +4,7 @@
  */
 
 import type { IncomingMessage } from 'node:http';
-import { request as httpsRequest, type RequestOptions } from 'node:https';
+import type { ConnectionOptions } from 'node:tls';
 import * as z from 'zod/mini';
 import {
   CERTIFICATE_OUT_OF_DATE,
@@ -13,6 +13,7 @@ import {
 import { limits } from '../../core/base/limits/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError, ERRORS, type ErrorCode } from '../../core/model/errors.ts';
+import { BodyTooLarge, readBody, sendRequest } from '../../io/http-client.ts';
 import { type ChildIdentity, dialOptions, type Trust } from './dial.ts';
 
 export interface HttpsCall {
@@ -58,76 +59,67 @@ const errorBodySchema = z.object({
  * `clock_skew` (its certificate is not valid at this machine's time), `too_large`.
  */
 export function call(request: HttpsCall): Promise<unknown> {
-  const url = parseUrl(request.url);
-  const body = request.body === undefined ? undefined : Buffer.from(JSON.stringify(request.body));
-  const options: RequestOptions = {
-    ...optionsOf(request),
-    agent: false,
-    headers: {
-      accept: 'application/json',
-      ...(body ? { 'content-type': 'application/json', 'content-length': body.length } : {}),
-      ...(request.token === undefined ? {} : { authorization: `Bearer ${request.token}` }),
-    },
+  return exchange(parseUrl(request.url), request);
+}
+
+async function exchange(url: URL, request: HttpsCall): Promise<unknown> {
+  const { body, connectedTimeoutMs, method, path, token, trust } = request;
+  const late = new AbortController();
+  const giveUpAfter = (ms: number) =>
+    setTimeout(() => {
+      late.abort(new CodedError('unreachable', `${url.host} did not answer within ${ms / 1000} s`));
+    }, ms);
+  let timer = giveUpAfter(request.timeoutMs ?? CALL_TIMEOUT_MS);
+  const onConnect = (): void => {
+    if (connectedTimeoutMs === undefined) return;
+    clearTimeout(timer);
+    timer = giveUpAfter(connectedTimeoutMs);
   };
-  return new Promise((resolve, reject) => {
-    const outgoing = httpsRequest(options, (response) => {
-      readAnswer(response, url.host).then(resolve, (error: unknown) => {
-        outgoing.destroy();
-        reject(asCoded(error, url.host));
-      });
+  try {
+    const response = await sendRequest({
+      to: url,
+      method,
+      path,
+      headers: {
+        accept: 'application/json',
+        ...(body !== undefined && { 'content-type': 'application/json' }),
+        ...(token !== undefined && { authorization: `Bearer ${token}` }),
+      },
+      body: body === undefined ? undefined : JSON.stringify(body),
+      tls: tlsOf(trust),
+      signal: late.signal,
+      onSocket: (socket) => socket.once('connect', onConnect),
     });
-    const giveUpAfter = (ms: number) =>
-      setTimeout(() => {
-        outgoing.destroy(
-          new CodedError('unreachable', `${url.host} did not answer within ${ms / 1000} s`),
-        );
-      }, ms);
-    let timer = giveUpAfter(request.timeoutMs ?? CALL_TIMEOUT_MS);
-    const { connectedTimeoutMs } = request;
-    if (connectedTimeoutMs !== undefined)
-      outgoing.once('socket', (socket) =>
-        socket.once('connect', () => {
-          clearTimeout(timer);
-          timer = giveUpAfter(connectedTimeoutMs);
-        }),
-      );
-    outgoing.once('close', () => clearTimeout(timer));
-    outgoing.on('error', (error) => reject(asCoded(error, url.host)));
-    outgoing.end(body);
-  });
+    return await readAnswer(response, url.host);
+  } catch (error) {
+    throw asCoded(late.signal.aborted ? late.signal.reason : error, url.host);
+  } finally {
+    clearTimeout(timer);
+  }
 }
 
-export function optionsOf({ method, path, trust, url: text }: HttpsCall): RequestOptions {
-  const url = parseUrl(text);
-  return {
-    ...(trust === null ? { rejectUnauthorized: false, minVersion: 'TLSv1.3' } : dialOptions(trust)),
-    host: url.hostname.replace(/^\[|\]$/g, ''),
-    port: url.port || 443,
-    method,
-    path,
-  };
+export function tlsOf(trust: HttpsCall['trust']): ConnectionOptions {
+  return trust === null ? { rejectUnauthorized: false, minVersion: 'TLSv1.3' } : dialOptions(trust);
 }
 
-function parseUrl(text: string): URL {
+/** Throws `invalid_request` unless `text` is an HTTPS URL. Returns its origin. */
+export function parseUrl(text: string): URL {
   const url = URL.canParse(text) ? new URL(text) : null;
-  if (url?.protocol === 'https:') return url;
+  if (url?.protocol === 'https:') return new URL(url.origin);
   throw new CodedError('invalid_request', `"${text}" is not an address such as https://host:7443`);
 }
 
 /** The parsed answer. Throws the error that it contains. */
 export async function readAnswer(response: IncomingMessage, host: string): Promise<unknown> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Uint8Array>) {
-    bytes += chunk.length;
-    if (bytes > limits.responseBodyBytes)
-      throw new CodedError('too_large', `the answer of ${host}`);
-    chunks.push(chunk);
-  }
+  const body = await readBody(response, limits.responseBodyBytes).catch((error: unknown) => {
+    throw error instanceof BodyTooLarge
+      ? new CodedError('too_large', `the answer of ${host}`)
+      : error;
+  });
   const status = response.statusCode ?? 0;
   const succeeded = status >= 200 && status < 300;
-  if (succeeded && bytes === 0) return undefined;
-  const answer = parseJson(Buffer.concat(chunks).toString());
+  if (succeeded && body.length === 0) return undefined;
+  const answer = parseJson(body.toString());
   if (succeeded && answer !== undefined) return answer;
   const failure = errorBodySchema.safeParse(answer);
   if (succeeded || !failure.success)

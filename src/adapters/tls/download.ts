@@ -1,27 +1,26 @@
 /** Reads a large answer over HTTPS while it arrives. All failures are `CodedError`s. */
 import type { IncomingMessage } from 'node:http';
-import { Agent, request as httpsRequest } from 'node:https';
 import { PassThrough, pipeline } from 'node:stream';
 import { limits } from '../../core/base/limits/limits.ts';
-import { asCoded, type HttpsCall, optionsOf, readAnswer } from './call.ts';
+import { createAgent, sendRequest } from '../../io/http-client.ts';
+import { asCoded, type HttpsCall, parseUrl, readAnswer, tlsOf } from './call.ts';
 
 /** Connections are used again, because a folder can have thousands of small files. */
-const agent = new Agent({ keepAlive: true });
+const agent = createAgent('https:', { keepAlive: true });
 
 export type Download = Pick<HttpsCall, 'url' | 'path' | 'trust'>;
 
 /** Resolves when the answer begins. Throws the error of the API, or `unreachable`. */
 export async function download(wanted: Download): Promise<AsyncIterable<Uint8Array>> {
-  const host = new URL(wanted.url).host;
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const outgoing = httpsRequest(
-      { ...optionsOf({ ...wanted, method: 'GET' }), agent, timeout: limits.blobIdleMs },
-      resolve,
-    );
-    outgoing.once('timeout', () => outgoing.destroy(new Error('nothing arrives')));
-    outgoing.on('error', (error) => reject(asCoded(error, host)));
-    outgoing.end();
-  });
+  const to = parseUrl(wanted.url);
+  const { host } = to;
+  const response = await sendRequest({
+    to,
+    path: wanted.path,
+    tls: tlsOf(wanted.trust),
+    agent,
+    idleTimeoutMs: limits.blobIdleMs,
+  }).catch((error: unknown) => Promise.reject(asCoded(error, host)));
   if (response.statusCode !== 200) await readAnswer(response, host); // throws
   return chunksOf(response, host);
 }

@@ -7,12 +7,13 @@
  * request over it. So each request on it has to arrive with `FORWARDED_HEADER`.
  */
 
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import { Agent, request as httpsRequest } from 'node:https';
+import type { Agent, IncomingMessage, ServerResponse } from 'node:http';
+import { finished } from 'node:stream';
 import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { FORWARDED_HEADER, LEADER_HEADER } from '../../core/model/messages/leadership.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
-import { completeUpgrade, upgradeHeaders } from '../../io/web-socket-proxy.ts';
+import { createAgent, sendRequest } from '../../io/http-client.ts';
+import { completeUpgrade, isUpgrade, upgradeHeaders } from '../../io/web-socket-proxy.ts';
 import { CLIENT_HEADER, clientAddressOf } from './client-address.ts';
 import { type ChildIdentity, dialReplicaOptions } from './dial.ts';
 
@@ -66,42 +67,38 @@ export class LeaderForwarding {
       refuse(response, 'not_leading', leader.url);
       return;
     }
-    const { hostname, port } = new URL(dialUrl);
-    const outgoing = httpsRequest(
-      {
-        ...dialReplicaOptions(this.#identity(), leader.id),
-        host: hostname.replace(/^\[|\]$/g, ''),
-        port: port || 443,
-        method: request.method,
-        path: request.url,
-        agent: this.#agentTo(leader.id, dialUrl),
-        headers: {
-          ...passedOn(request.headers),
-          ...framingOf(request),
-          ...upgradeHeaders(request),
-          [CLIENT_HEADER]: clientAddressOf(request),
-          [FORWARDED_HEADER]: [...hops, this.#self].join(','),
-        },
-        timeout: ANSWER_TIMEOUT_MS,
+    const closed = new AbortController();
+    // With a reason, `abort` does not build an exception for every request.
+    response.once('close', () => closed.abort(null));
+    const framing = framingOf(request);
+    sendRequest({
+      to: new URL(dialUrl),
+      method: request.method,
+      path: request.url,
+      headers: {
+        ...passedOn(request.headers),
+        ...framing,
+        ...upgradeHeaders(request),
+        [CLIENT_HEADER]: clientAddressOf(request),
+        [FORWARDED_HEADER]: [...hops, this.#self].join(','),
       },
-      (answer) => {
-        outgoing.setTimeout(0); // a watch may be silent for long
+      body: framing === null ? undefined : request,
+      tls: dialReplicaOptions(this.#identity(), leader.id),
+      agent: this.#agentTo(leader.id, dialUrl),
+      signal: closed.signal,
+      idleTimeoutMs: ANSWER_TIMEOUT_MS,
+    })
+      .then((answer) => {
+        if (isUpgrade(answer)) return completeUpgrade(request, answer);
+        answer.setTimeout(0); // a watch may be silent for long
         response.writeHead(answer.statusCode ?? 502, passedOn(answer.headers));
+        finished(answer, (error) => error && response.destroy());
         answer.pipe(response);
-        answer.once('error', () => response.destroy());
-      },
-    );
-    outgoing.once('upgrade', (answer, socket, head) => {
-      socket.setTimeout(0).unshift(head);
-      completeUpgrade(request, answer);
-    });
-    outgoing.once('timeout', () => outgoing.destroy());
-    outgoing.once('error', () => {
-      if (response.headersSent) response.destroy();
-      else refuse(response, 'unavailable', leader.url);
-    });
-    response.once('close', () => outgoing.destroy());
-    request.pipe(outgoing);
+      })
+      .catch(() => {
+        if (response.headersSent) response.destroy();
+        else refuse(response, 'unavailable', leader.url);
+      });
   }
 
   /** Ends all forwarded requests: the leader has changed, or this replica stops. */
@@ -114,7 +111,7 @@ export class LeaderForwarding {
     const key = `${id} ${dialUrl}`;
     // The number of connections has no limit here: each watch needs one, and the port limits the
     // requests.
-    const agent = this.#agents.get(key) ?? new Agent({ keepAlive: true });
+    const agent = this.#agents.get(key) ?? createAgent('https:', { keepAlive: true });
     this.#agents.set(key, agent);
     return agent;
   }
@@ -130,14 +127,11 @@ export function refuse(response: ServerResponse, code: ErrorCode, leader: string
   response.end(JSON.stringify({ error: { code, message, hint, details: [] } }));
 }
 
-/**
- * Without one of these headers, Node sends the body of a GET or a DELETE as it is, and the leader
- * takes it for the next request (RFC 9112, section 11.2).
- */
-function framingOf({ headers }: IncomingMessage): IncomingMessage['headers'] {
+/** The header that delimits the body of the request, or null if the request has no body. */
+function framingOf({ headers }: IncomingMessage): IncomingMessage['headers'] | null {
   if (headers['transfer-encoding'] !== undefined) return { 'transfer-encoding': 'chunked' };
   const length = headers['content-length'];
-  return length === undefined ? {} : { 'content-length': length };
+  return length === undefined ? null : { 'content-length': length };
 }
 
 function passedOn(headers: IncomingMessage['headers']): IncomingMessage['headers'] {

@@ -5,9 +5,10 @@
  */
 import { X509Certificate } from 'node:crypto';
 import type { Duplex } from 'node:stream';
-import { connect, createServer, type TLSSocket } from 'node:tls';
+import { createServer, type TLSSocket } from 'node:tls';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { startTls } from '../../io/dial.ts';
 import type { ChildIdentity } from './dial.ts';
 import { publicKeyFingerprint } from './fingerprint.ts';
 
@@ -26,9 +27,8 @@ export function secureAsClient(
   key: string,
 ): Promise<Duplex> {
   return new Promise((resolve, reject) => {
-    const socket = connect({
+    const socket = startTls(stream, {
       ...options(identity),
-      socket: stream,
       checkServerIdentity: () => undefined,
     });
     socket.on('error', (error) => fail(socket, error.message, reject));

@@ -1,14 +1,14 @@
 /**
  * One request to one replica of an orchestrator, and its answer: over TLS 1.3, with a pinned CA, a
- * size limit and timeouts. It uses `node:https`, because `fetch` takes 20 MB and 40 ms more.
+ * size limit and timeouts.
  */
-import type { IncomingMessage } from 'node:http';
-import { Agent, request as httpsRequest } from 'node:https';
+import type { Agent, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { parseToken } from '../../core/model/token.ts';
+import { BodyTooLarge, createAgent, readBody, sendRequest } from '../../io/http-client.ts';
 import type { ClusterPath } from '../context/cluster-path.ts';
 import { Exit } from '../exit-codes.ts';
 import { credentialFor } from './credential.ts';
@@ -54,8 +54,8 @@ const ORCHESTRATOR_URI = 'URI:tendril://orchestrator';
 interface OutgoingRequest {
   readonly method: string;
   readonly path: string;
-  readonly headers: Readonly<Record<string, string | number>>;
-  readonly body: Buffer | null;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: Buffer | undefined;
 }
 
 /** An agent that trusts one CA, and the token for the servers of that CA. */
@@ -98,7 +98,7 @@ export class Exchange {
   ): Promise<IncomingMessage> {
     const { agent, token } = await this.#connectorFor(server, timeouts);
     const type = body instanceof Uint8Array ? 'application/octet-stream' : 'application/json';
-    const bytes = body === undefined ? null : bytesOf(body);
+    const bytes = body === undefined ? undefined : bytesOf(body);
     if (bytes && bytes.length > limits.requestBodyBytes)
       throw new CodedError(
         'too_large',
@@ -110,7 +110,7 @@ export class Exchange {
       headers: {
         accept: 'application/json',
         ...(token !== '' && { authorization: `Bearer ${token}` }),
-        ...(bytes && { 'content-type': type, 'content-length': bytes.length }),
+        ...(bytes && { 'content-type': type }),
         ...headers,
       },
       body: bytes,
@@ -161,7 +161,7 @@ export class Exchange {
     const credential = ca === null ? { token, caPem: null } : credentialFor(token, ca);
     if (credential === null)
       throw new Failure('unsent', new CodedError('wrong_ca', this.describe(server)));
-    const agent = new Agent({
+    const agent = createAgent('https:', {
       keepAlive: true,
       minVersion: 'TLSv1.3',
       ...(credential.caPem !== null && { ca: credential.caPem }),
@@ -186,9 +186,9 @@ export class Exchange {
     const token = parseToken(this.#trust.token);
     const expected = token.ok ? token.value.caFingerprint : this.#trust.caFingerprint;
     if (expected === undefined) return null;
-    const agent = new Agent({ minVersion: 'TLSv1.3', rejectUnauthorized: false });
+    const agent = createAgent('https:', { minVersion: 'TLSv1.3', rejectUnauthorized: false });
     try {
-      const request = { method: 'GET', path: '/v1/ca', headers: {}, body: null };
+      const request = { method: 'GET', path: '/v1/ca', headers: {} };
       const response = await this.#successful(
         server,
         await this.#send(agent, server, request, timeouts),
@@ -204,49 +204,45 @@ export class Exchange {
     }
   }
 
-  #send(
+  async #send(
     agent: Agent,
     server: string,
-    { path, body, ...head }: OutgoingRequest,
-    { connectMs, answerMs }: RequestTimeouts,
+    { body, headers, method, path }: OutgoingRequest,
+    { answerMs, connectMs }: RequestTimeouts,
   ): Promise<IncomingMessage> {
-    if (this.#ended.aborted) return Promise.reject(new Exit('interrupted'));
-    return new Promise((resolve, reject) => {
-      const request = httpsRequest(new URL(path, server), { agent, signal: this.#ended, ...head });
-      let isAnswered = false;
-      let connected = false;
-      let timeout = '';
-      const startTimer = (ms: number, missing: string) =>
-        setTimeout(() => {
-          timeout = `no ${missing} within ${ms / 1000} s`;
-          request.destroy(new Error(timeout));
-        }, ms);
-      const connecting = startTimer(connectMs, 'connection');
-      const waiting = startTimer(answerMs, 'answer');
-      request.on('socket', (socket) => {
-        onceConnected(socket, request.reusedSocket, () => {
-          connected = true;
-          clearTimeout(connecting);
-        });
-      });
-      request.on('response', (response) => {
-        isAnswered = true;
-        clearTimeout(waiting);
-        resolve(response);
-      });
-      request.on('error', (error: NodeJS.ErrnoException) => {
-        // After the answer has begun, its reader receives the error.
-        if (isAnswered) return;
-        const progress = { connected, timeout };
-        if (this.#ended.aborted) reject(new Exit('interrupted'));
-        else reject(connectionFailure(this.describe(server), error, progress));
-      });
-      request.on('close', () => {
+    if (this.#ended.aborted) throw new Exit('interrupted');
+    const to = new URL(path, server);
+    const progress = { connected: false, timeout: '' };
+    const late = new AbortController();
+    const startTimer = (ms: number, missing: string) =>
+      setTimeout(() => {
+        progress.timeout = `no ${missing} within ${ms / 1000} s`;
+        late.abort(new Error(progress.timeout));
+      }, ms);
+    const connecting = startTimer(connectMs, 'connection');
+    const waiting = startTimer(answerMs, 'answer');
+    // Not AbortSignal.any: `#ended` would keep a reference to every request.
+    const interrupt = () => late.abort();
+    const release = () => this.#ended.removeEventListener('abort', interrupt);
+    this.#ended.addEventListener('abort', interrupt);
+    const onSocket = (socket: Socket, isReused: boolean) =>
+      onceConnected(socket, isReused, () => {
+        progress.connected = true;
         clearTimeout(connecting);
-        clearTimeout(waiting);
       });
-      request.end(body ?? undefined);
-    });
+    try {
+      const { signal } = late;
+      const response = await sendRequest({ to, method, headers, body, agent, signal, onSocket });
+      return response.once('close', release);
+    } catch (error) {
+      release();
+      if (this.#ended.aborted) throw new Exit('interrupted');
+      const cause = late.signal.aborted ? late.signal.reason : error;
+      throw connectionFailure(this.describe(server), cause, progress);
+    } finally {
+      clearTimeout(connecting);
+      clearTimeout(waiting);
+    }
   }
 
   async #successful(server: string, response: IncomingMessage): Promise<IncomingMessage> {
@@ -266,25 +262,17 @@ export class Exchange {
   }
 
   async #readText(server: string, response: IncomingMessage): Promise<string> {
-    const chunks: Buffer[] = [];
-    let size = 0;
     try {
-      for await (const chunk of response) {
-        const bytes = chunk as Buffer;
-        size += bytes.length;
-        if (size > limits.responseBodyBytes)
-          throw new Failure(
-            'refused',
-            new CodedError('too_large', `the answer of ${this.describe(server)}`),
-          );
-        chunks.push(bytes);
-      }
+      return (await readBody(response, limits.responseBodyBytes)).toString();
     } catch (error) {
-      if (error instanceof Failure) throw error;
+      if (error instanceof BodyTooLarge)
+        throw new Failure(
+          'refused',
+          new CodedError('too_large', `the answer of ${this.describe(server)}`),
+        );
       if (this.#ended.aborted) throw new Exit('interrupted');
       throw new Failure('lost', new StreamBroken(this.describe(server), error));
     }
-    return Buffer.concat(chunks).toString('utf8');
   }
 }
 

@@ -1,6 +1,5 @@
 /** Opens a WebSocket at one replica. Loaded only by the commands that need it. */
-import type { IncomingMessage } from 'node:http';
-import type { Agent } from 'node:https';
+import type { Agent, IncomingMessage } from 'node:http';
 import { WebSocket } from 'ws';
 import { SOCKET_OPTIONS } from '../../formats/debug-socket.ts';
 import type { RequestProgress } from './failures.ts';

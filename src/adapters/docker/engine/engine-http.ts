@@ -4,11 +4,19 @@
  *
  * If there is no answer, calls reject with `unavailable`. An answer of any status is a result.
  */
-import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
+import type { Agent, IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import type * as z from 'zod/mini';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import {
+  BodyTooLarge,
+  createAgent,
+  type HttpRequest,
+  readBody,
+  sendRequest,
+} from '../../../io/http-client.ts';
+import { systemCode } from '../../../io/system-code.ts';
 import { refusalSchema } from './engine-schemas.ts';
 
 export interface EngineCall {
@@ -33,7 +41,7 @@ export type EngineCalls = Pick<EngineHttp, 'call' | 'stream'>;
 
 export class EngineHttp {
   readonly socketPath: string;
-  readonly #agent = new Agent({ keepAlive: true, maxSockets: limits.engineConnections });
+  readonly #agent = createAgent('http:', { keepAlive: true, maxSockets: limits.engineConnections });
   readonly #streams = new Set<Readable>();
 
   constructor(socketPath: string) {
@@ -55,7 +63,7 @@ export class EngineHttp {
    * the engine goes away. After an upgrade, the caller uses its socket.
    */
   async stream(call: EngineCall): Promise<IncomingMessage> {
-    const response = await this.#send({ idleTimeoutMs: 0, ...call }, false);
+    const response = await this.#send({ idleTimeoutMs: 0, ...call });
     const stream = response.statusCode === 101 ? response.socket : response;
     this.#streams.add(stream);
     stream.once('close', () => this.#streams.delete(stream));
@@ -67,45 +75,34 @@ export class EngineHttp {
     for (const stream of this.#streams) stream.destroy();
   }
 
-  async #send(call: EngineCall, agent: Agent | false): Promise<IncomingMessage> {
+  async #send(call: EngineCall, agent?: Agent): Promise<IncomingMessage> {
+    const query = call.query === undefined ? '' : `?${new URLSearchParams(call.query)}`;
+    const { body, headers } = contentOf(call);
+    let wasReused = false;
+    const request: HttpRequest = {
+      to: { socketPath: this.socketPath },
+      method: call.method,
+      path: call.path + query,
+      headers: { ...call.headers, ...headers, host: 'engine' },
+      body,
+      agent,
+      signal: call.signal,
+      idleTimeoutMs: call.idleTimeoutMs ?? limits.engineReplyTimeoutMs,
+      onSocket: (_socket, isReused) => {
+        wasReused = isReused;
+      },
+    };
     try {
-      return await this.#sendOnce(call, agent);
+      return await sendRequest(request);
     } catch (error) {
       // The engine closed an idle connection just when it was used again. All calls may be
       // repeated.
-      if (error instanceof StaleConnection)
-        return await this.#sendOnce(call, agent).catch((again: unknown) =>
+      if (wasReused && ['ECONNRESET', 'EPIPE'].includes(systemCode(error)))
+        return await sendRequest(request).catch((again: unknown) =>
           Promise.reject(this.#unanswered(again)),
         );
       throw error instanceof CodedError ? error : this.#unanswered(error);
     }
-  }
-
-  #sendOnce(call: EngineCall, agent: Agent | false): Promise<IncomingMessage> {
-    return new Promise((resolve, reject) => {
-      const { body, headers } = contentOf(call);
-      const query = call.query === undefined ? '' : `?${new URLSearchParams(call.query)}`;
-      const sent: ClientRequest = request({
-        socketPath: this.socketPath,
-        agent,
-        method: call.method,
-        path: call.path + query,
-        timeout: call.idleTimeoutMs ?? limits.engineReplyTimeoutMs,
-        ...(call.signal === undefined ? {} : { signal: call.signal }),
-        headers: { ...call.headers, ...headers, host: 'engine' },
-      });
-      sent.once('response', resolve);
-      sent.once('upgrade', (response, socket, head) => {
-        socket.on('error', () => socket.destroy()).unshift(head);
-        resolve(response);
-      });
-      sent.once('timeout', () => sent.destroy(new Error('no answer in time')));
-      sent.on('error', (error) =>
-        reject(sent.reusedSocket && isReset(error) ? new StaleConnection(error.message) : error),
-      );
-      if (body instanceof Readable) body.on('error', (error) => sent.destroy(error)).pipe(sent);
-      else sent.end(body);
-    });
   }
 
   #unanswered(cause: unknown): CodedError {
@@ -121,19 +118,13 @@ export class EngineHttp {
 
 function contentOf({ body }: EngineCall): {
   readonly body?: Buffer | Readable;
-  readonly headers?: Readonly<Record<string, string | number>>;
+  readonly headers?: Readonly<Record<string, string>>;
 } {
   if (body === undefined) return {};
   if (body instanceof Readable) return { body, headers: { 'content-type': 'application/x-tar' } };
   const bytes = Buffer.isBuffer(body) ? body : Buffer.from(JSON.stringify(body));
   const type = bytes === body ? 'application/x-tar' : 'application/json';
-  return { body: bytes, headers: { 'content-type': type, 'content-length': bytes.length } };
-}
-
-class StaleConnection extends Error {}
-
-function isReset(error: Error): boolean {
-  return 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
+  return { body: bytes, headers: { 'content-type': type } };
 }
 
 /** Reads the rest of a stream that the engine has refused. */
@@ -142,15 +133,12 @@ export async function readRefusal(response: IncomingMessage): Promise<EngineRepl
 }
 
 async function readBounded(response: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response) {
-    bytes += chunk.length;
-    if (bytes > limits.responseBodyBytes)
-      throw new CodedError('runtime_failed', 'the container engine answers without end');
-    chunks.push(chunk);
+  try {
+    return (await readBody(response, limits.responseBodyBytes)).toString();
+  } catch (error) {
+    if (!(error instanceof BodyTooLarge)) throw error;
+    throw new CodedError('runtime_failed', 'the container engine answers without end');
   }
-  return Buffer.concat(chunks).toString();
 }
 
 /** Throws `runtime_failed` if the reply does not have the form of `schema`. */

@@ -2,8 +2,8 @@
  * Finds out whether a guest listens. QEMU accepts every connection to a forwarded port, and then
  * opens a second one to the guest. So a check connects, and asks QEMU about the second connection.
  */
-import { connect } from 'node:net';
 import { sleep } from '../../../async/sleep.ts';
+import { dial } from '../../../io/dial.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { QmpClient } from './qmp.ts';
 
@@ -18,7 +18,7 @@ export async function isGuestListening(
 ): Promise<boolean> {
   const earlier = await listAccepted(qmp, hostPort);
   // A half-open connection stays in the table of QEMU, also if the guest closes it at once.
-  const socket = connect({ host: '127.0.0.1', port: hostPort, allowHalfOpen: true });
+  const socket = dial({ host: '127.0.0.1', port: hostPort, allowHalfOpen: true });
   let isClosed = false;
   const noteClosed = () => {
     isClosed = true;

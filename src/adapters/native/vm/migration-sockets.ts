@@ -1,8 +1,9 @@
 /** The Unix sockets over which QEMU sends and receives a machine. Only its user reaches them. */
 import { once } from 'node:events';
 import { chmodSync, chownSync, closeSync, openSync, rmSync, statSync } from 'node:fs';
-import { connect, createServer, type Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { dial } from '../../../io/dial.ts';
 import type { InstanceFolders } from '../launcher.ts';
 import { openSocket } from './qmp.ts';
 
@@ -12,7 +13,7 @@ const CONNECT_MS = 10_000;
 export async function connectToQemu({ work }: InstanceFolders, name: string): Promise<Socket> {
   const file = openSocket(join(work, name));
   try {
-    const socket = connect({ path: `/proc/self/fd/${file}`, allowHalfOpen: true });
+    const socket = dial({ path: `/proc/self/fd/${file}`, allowHalfOpen: true });
     await once(socket, 'connect');
     return socket;
   } finally {

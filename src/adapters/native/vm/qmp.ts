@@ -3,12 +3,13 @@
  * a time on each socket, and others wait. So close a connection when it is no longer needed.
  */
 import { closeSync, constants, fstatSync, openSync, statSync } from 'node:fs';
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { dirname } from 'node:path';
 import * as z from 'zod/mini';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { dial } from '../../../io/dial.ts';
 import type { Clock } from '../../../ports/clock.ts';
 
 /** open(2). Node has no name for it. */
@@ -57,7 +58,7 @@ export class QmpClient {
   ): Promise<QmpClient> {
     const file = openSocket(path);
     // This path is also short enough for a socket, wherever the data directory is.
-    const client = new QmpClient(clock, connect(`/proc/self/fd/${file}`), onEvent);
+    const client = new QmpClient(clock, dial({ path: `/proc/self/fd/${file}` }), onEvent);
     try {
       await client.execute('qmp_capabilities');
       return client;

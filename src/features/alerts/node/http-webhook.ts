@@ -2,17 +2,14 @@
  * Posts to webhooks over HTTP and HTTPS. The receiver may be hostile, and its address may contain a
  * secret.
  */
-import { type ClientRequest, request as httpRequest } from 'node:http';
-import { request as httpsRequest } from 'node:https';
 import {
   CERTIFICATE_OUT_OF_DATE,
   UNTRUSTED_CERTIFICATE,
 } from '../../../core/base/certificate-verdicts.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { NoResponse, sendRequest } from '../../../io/http-client.ts';
+import { systemCode } from '../../../io/system-code.ts';
 import type { Webhook } from './webhook.ts';
-
-/** Answers with a status below 200 come before the real one. */
-const EARLY_ANSWERS = 8;
 
 const PROBLEMS: Readonly<Record<string, string>> = {
   ABORT_ERR: 'no answer in time',
@@ -26,46 +23,28 @@ const PROBLEMS: Readonly<Record<string, string>> = {
 };
 
 export const webhook: Webhook = {
-  post(address, body, signal) {
-    return new Promise<string | null>((resolve) => {
-      const failed = (error: Error) => resolve(problemOf(error));
-      try {
-        const sent = open(address, signal);
-        let earlyAnswers = 0;
-        sent.on('information', () => {
-          earlyAnswers += 1;
-          if (earlyAnswers > EARLY_ANSWERS) sent.destroy();
-        });
-        sent.once('response', (response) => {
-          const { statusCode: status = 0 } = response;
-          resolve(status >= 200 && status <= 299 ? null : `it answered with status ${status}`);
-          response.on('error', () => undefined).destroy();
-        });
-        sent.on('error', failed);
-        // Without an error, for example after a switch to another protocol.
-        sent.once('close', () => resolve('no answer'));
-        sent.end(body);
-      } catch (error) {
-        failed(error as Error); // of `new URL`, or of a port above 65535
-      }
-    });
+  async post(address, body, signal) {
+    try {
+      const response = await sendRequest({
+        to: new URL(address),
+        method: 'POST',
+        headers: { 'content-type': 'application/json', 'user-agent': 'tendril' },
+        body,
+        maxHeaderBytes: limits.healthHeaderBytes,
+        signal,
+      });
+      const { statusCode: status = 0 } = response.destroy();
+      return status >= 200 && status <= 299 ? null : `it answered with status ${status}`;
+    } catch (error) {
+      return problemOf(error);
+    }
   },
 };
 
-function open(address: string, signal: AbortSignal): ClientRequest {
-  const url = new URL(address);
-  return (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json', 'user-agent': 'tendril' },
-    maxHeaderSize: limits.healthHeaderBytes,
-    agent: false,
-    signal,
-  });
-}
-
 /** The messages of Node may contain the address. */
-function problemOf(error: Error): string {
-  const code = 'code' in error ? String(error.code) : '';
+function problemOf(error: unknown): string {
+  if (error instanceof NoResponse) return 'no answer';
+  const code = systemCode(error);
   if (UNTRUSTED_CERTIFICATE.has(code)) return 'no known authority has signed its certificate';
   if (CERTIFICATE_OUT_OF_DATE.has(code)) return 'its certificate is out of date';
   if (code.startsWith('HPE_')) return 'the answer is not HTTP';

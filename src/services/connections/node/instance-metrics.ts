@@ -1,9 +1,10 @@
 /** Reads the metrics of an instance over the tree, for Prometheus (ADR 0031). */
-import { request as httpRequest, type IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { Tunnel } from '../../../adapters/streams/tunnel.ts';
 import { secureAsClient } from '../../../adapters/tls/peer-tls.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { KEY, METRICS_PORT, PORT, PROTOCOL } from '../../../core/model/messages/connections.ts';
+import { sendRequest } from '../../../io/http-client.ts';
 import type { ReplicaIdentity } from '../../../server/replica/replica-identity.ts';
 import type { Relay } from './relay.ts';
 
@@ -25,14 +26,12 @@ export async function readInstanceMetrics(
   try {
     const port = { [PROTOCOL]: 'tcp', [PORT]: METRICS_PORT };
     const { stream: connection } = await tunnel.open(port);
-    return await new Promise((resolve, reject) => {
-      const headers = { host: instance, connection: 'close' };
-      const createConnection = () => connection;
-      const outgoing = httpRequest({ path: '/metrics', headers, createConnection });
-      outgoing.once('response', (answer) => resolve(answer.once('close', close)));
-      outgoing.once('error', (error) => reject(new CodedError('unreachable', error.message)));
-      outgoing.end();
-    });
+    const response = await sendRequest({
+      to: { connection },
+      path: '/metrics',
+      headers: { host: instance, connection: 'close' },
+    }).catch((error: Error) => Promise.reject(new CodedError('unreachable', error.message)));
+    return response.once('close', close);
   } catch (error) {
     close();
     throw error;

@@ -1,0 +1,171 @@
+/**
+ * The HTTP client. It uses `node:http`, because `fetch` costs 20 MB and 40 ms more. Errors are
+ * Node's own: each caller knows best what a failure means to its user.
+ */
+import {
+  type Agent,
+  type ClientRequest,
+  Agent as HttpAgent,
+  request as httpRequest,
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+} from 'node:http';
+import {
+  type AgentOptions,
+  Agent as HttpsAgent,
+  request as httpsRequest,
+  type RequestOptions,
+} from 'node:https';
+import type { Socket, TcpNetConnectOpts } from 'node:net';
+import { type Duplex, finished, Readable } from 'node:stream';
+import type { ConnectionOptions } from 'node:tls';
+import { dial } from './dial.ts';
+
+/** Informational responses, such as "103 Early Hints", that may precede the final one. */
+const INFORMATIONAL_MAX = 8;
+
+export interface HttpRequest {
+  /** An `http:` or `https:` URL, a Unix socket, or a connection that is already open. */
+  readonly to: URL | { readonly socketPath: string } | { readonly connection: Duplex };
+  /** Default: GET. */
+  readonly method?: string | undefined;
+  /** Includes the query. Default: the path and query of the URL. */
+  readonly path?: string | undefined;
+  /** With names in lower case. `upgrade` asks for a switch of protocols. */
+  readonly headers?: OutgoingHttpHeaders | undefined;
+  /** A stream is sent as it arrives. */
+  readonly body?: string | Uint8Array | Readable | undefined;
+  readonly tls?: ConnectionOptions | undefined;
+  /** From `createAgent`, to reuse connections. By default a request has its own connection. */
+  readonly agent?: Agent | undefined;
+  /** Aborts the request, also while the body of the response is arriving. */
+  readonly signal?: AbortSignal | undefined;
+  /** Aborts the request if the connection is silent for this long. Default: no limit. */
+  readonly idleTimeoutMs?: number | undefined;
+  readonly maxHeaderBytes?: number | undefined;
+  /** Called when the request gets its socket. A new socket is still connecting. */
+  readonly onSocket?: ((socket: Socket, isReused: boolean) => void) | undefined;
+}
+
+/** The connection ended without an error and without a final response. */
+export class NoResponse extends Error {}
+
+export class BodyTooLarge extends Error {}
+
+/**
+ * Resolves when the headers of the response have arrived, whatever its status. The caller must
+ * consume or destroy the response. After an upgrade, the caller takes over `response.socket`.
+ */
+export function sendRequest(request: HttpRequest): Promise<IncomingMessage> {
+  const { body, headers, idleTimeoutMs, onSocket } = request;
+  return new Promise((resolve, reject) => {
+    const outgoing = openRequest(request);
+    let informational = 0;
+    outgoing.on('information', () => {
+      informational += 1;
+      if (informational > INFORMATIONAL_MAX) outgoing.destroy();
+    });
+    let hasResponse = false;
+    const accept = (response: IncomingMessage): void => {
+      hasResponse = true;
+      resolve(response);
+    };
+    outgoing.once('response', accept);
+    // Without this listener, Node closes a connection on which the server switches protocols.
+    if (headers?.upgrade !== undefined)
+      outgoing.once('upgrade', (response, socket, head) => {
+        if (idleTimeoutMs) socket.setTimeout(0);
+        socket.on('error', () => socket.destroy());
+        if (head.length > 0) socket.unshift(head);
+        accept(response);
+      });
+    if (onSocket) outgoing.once('socket', (socket) => onSocket(socket, outgoing.reusedSocket));
+    if (idleTimeoutMs)
+      outgoing.once('timeout', () => outgoing.destroy(new Error('no response in time')));
+    // Once the response has begun, its reader gets the error.
+    outgoing.on('error', reject);
+    outgoing.once('close', () => hasResponse || reject(new NoResponse('no response')));
+    if (body instanceof Readable)
+      body.on('error', (error) => outgoing.destroy(error)).pipe(outgoing);
+    else outgoing.end(body);
+  });
+}
+
+/**
+ * Reads a body to its end. Above `maxBytes` it destroys the stream and rejects with `BodyTooLarge`.
+ * It uses events, which take half the time of an asynchronous iterator.
+ */
+export function readBody(body: Readable, maxBytes: number): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    const chunks: Uint8Array[] = [];
+    let bytes = 0;
+    body.on('data', (chunk: Uint8Array) => {
+      bytes += chunk.length;
+      if (bytes <= maxBytes) chunks.push(chunk);
+      else {
+        reject(new BodyTooLarge(`the response is larger than ${maxBytes} bytes`));
+        body.destroy();
+      }
+    });
+    finished(body, { writable: false }, (error) =>
+      error ? reject(error) : resolve(Buffer.concat(chunks)),
+    );
+  });
+}
+
+/** A connection pool for `sendRequest` and for WebSockets. Its connections come from `dial`. */
+export function createAgent(protocol: 'http:' | 'https:', options: AgentOptions = {}): Agent {
+  return protocol === 'https:' ? new SecureAgent(options) : new PlainAgent(options);
+}
+
+class PlainAgent extends HttpAgent {
+  override createConnection(options: RequestOptions): Duplex {
+    return dial(options as TcpNetConnectOpts); // Node has filled in the port or the path
+  }
+}
+
+class SecureAgent extends HttpsAgent {
+  /** The latest TLS session. `name` covers the server, the CA and the client's certificate. */
+  #resumable: { readonly name: string; readonly session: Buffer } | null = null;
+
+  override createConnection(options: RequestOptions): Duplex {
+    const name = this.getName(options);
+    const session = this.#resumable?.name === name ? this.#resumable.session : undefined;
+    const socket = dial(options as TcpNetConnectOpts, { session });
+    socket.on('session', (next) => {
+      this.#resumable = { name, session: next };
+    });
+    socket.once('close', (hadError) => {
+      if (hadError) this.#resumable = null;
+    });
+    return socket;
+  }
+}
+
+function openRequest(request: HttpRequest): ClientRequest {
+  const { to, path } = request;
+  const options: RequestOptions = {
+    method: request.method,
+    headers: withFraming(request),
+    signal: request.signal,
+    timeout: request.idleTimeoutMs,
+    maxHeaderSize: request.maxHeaderBytes,
+  };
+  if (path !== undefined) options.path = path;
+  if ('connection' in to) return httpRequest({ ...options, createConnection: () => to.connection });
+  const isSecure = to instanceof URL && to.protocol === 'https:';
+  options.agent = request.agent ?? createAgent(isSecure ? 'https:' : 'http:');
+  if (!(to instanceof URL)) return httpRequest({ ...options, socketPath: to.socketPath });
+  return isSecure ? httpsRequest(to, { ...request.tls, ...options }) : httpRequest(to, options);
+}
+
+/**
+ * Node sends the body of a GET or a DELETE without framing. The server would take that body for
+ * the next request, and run it with the rights of this connection (RFC 9112, section 11.2).
+ */
+function withFraming({ body, headers = {} }: HttpRequest): OutgoingHttpHeaders {
+  if (body === undefined || headers['content-length'] !== undefined) return headers;
+  return body instanceof Readable
+    ? { ...headers, 'transfer-encoding': 'chunked' }
+    : { ...headers, 'content-length': Buffer.byteLength(body) };
+}
