@@ -36,8 +36,13 @@ export function segmentsOf(path: string): readonly string[] {
   return path.split('/').filter((segment) => segment !== '' && segment !== '.');
 }
 
+/**
+ * Only files get content. Other readers ignore the size of a folder or a link, and would take its
+ * content for further entries, which no caller has checked.
+ */
 export async function* writeTar(entries: AsyncIterable<TarEntry>): AsyncGenerator<Uint8Array> {
-  for await (const entry of entries) {
+  for await (const given of entries) {
+    const entry = given.kind === 'file' ? given : { ...given, bytes: 0, content: [] };
     yield formatHeader(entry);
     yield* entry.content;
     yield paddingOf(entry.bytes);

@@ -5,7 +5,7 @@ import { type ArchiveContents, archiveOf } from '../../../test/rig/archives.ts';
 import { type DockerRig, startDockerRig } from '../../../test/rig/docker.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { archivesOf } from '../../features/debug/node/instance-archives.ts';
-import { readTar } from '../../formats/tar.ts';
+import { formatHeader, readTar, TAR_END } from '../../formats/tar.ts';
 import type { InstanceArchives } from '../../ports/runtime.ts';
 import { containerName } from './container-config.ts';
 import { ContainerRuntime } from './container-runtime.ts';
@@ -86,4 +86,19 @@ test('R18: another user than root has only its own permissions', async () => {
       code: 'copy_failed',
     });
   expect(await asRoot('find', '/', '-xdev', '-name', 'evil')).toBe('');
+});
+
+test.each([undefined, '1000:1000'])('an upload creates no special file (user %s)', async (user) => {
+  const { archives, asRoot } = await startBare(user ? 'bare-3' : 'bare-4', user);
+  const fields = { mode: 0o777, uid: 0, gid: 0, modifiedMs: 0, target: '' };
+  // A pipe stands in for a device: the engine creates both with mknod(2).
+  const special = formatHeader({ ...fields, path: 'special', kind: 'other', bytes: 0 });
+  await expect(archives.write('/own', Readable.from([special, TAR_END]))).rejects.toThrow(
+    'special is not a file',
+  );
+  const cover = formatHeader({ ...fields, path: 'cover', kind: 'folder', bytes: special.length });
+  await archives.write('/own', Readable.from([cover, special, TAR_END]));
+  expect(await asRoot('find', '/own', '-name', 'cover', '-o', '-name', 'special')).toBe(
+    '/own/cover',
+  );
 });

@@ -6,7 +6,7 @@ import { posix } from 'node:path';
 import { Readable } from 'node:stream';
 import * as z from 'zod/mini';
 import { CodedError } from '../../core/model/errors.ts';
-import { readTar, writeTar } from '../../formats/tar.ts';
+import { readTar, type TarEntry, writeTar } from '../../formats/tar.ts';
 import type { InstanceArchives } from '../../ports/runtime.ts';
 import { isHere } from './container-ports.ts';
 import { ContainerUser } from './container-user.ts';
@@ -68,11 +68,22 @@ export async function openArchives(
     },
     async write(given, archive) {
       const folder = await locate(given);
-      const allowed = user ? writeTar(user.writable(folder, readTar(archive))) : archive;
+      // The engine never gets the client's bytes, which its own parser might read differently.
+      const entries = refuseSpecialFiles(readTar(archive));
+      const allowed = writeTar(user ? user.writable(folder, entries) : entries);
       const body = Readable.from(allowed, { objectMode: false });
       const query = { path: folder, noOverwriteDirNonDir: 'true' };
       const response = await engine.stream({ method: 'PUT', ...archiveAt(folder), query, body });
       succeeded(await readRefusal(response));
     },
   };
+}
+
+/** The engine would create a device file, which the container itself may not (no `MKNOD`). */
+async function* refuseSpecialFiles(entries: AsyncIterable<TarEntry>): AsyncGenerator<TarEntry> {
+  for await (const entry of entries) {
+    if (entry.kind === 'other')
+      throw new CodedError('copy_failed', `${entry.path} is not a file, a folder or a link`);
+    yield entry;
+  }
 }

@@ -58,7 +58,7 @@ export class ContainerUser {
     for await (const entry of entries) {
       const path = posix.resolve(folder, ...segmentsOf(entry.path));
       const parent = posix.dirname(path);
-      if (entry.kind === 'hardlink' || entry.kind === 'other') throw denied(path);
+      if (entry.kind === 'hardlink') throw denied(path);
       if (entry.kind !== 'folder' && newFolders.has(path)) throw denied(path);
       if (!newFolders.has(parent)) {
         this.#checkFolder(parent, ENTER);
