@@ -17,12 +17,17 @@ const ENCODING = 'latin1';
  */
 export async function removeFolder(folder: string): Promise<void> {
   if (!existsSync(folder)) return;
+  await emptyFolder(folder);
+  await rmdir(folder);
+}
+
+/** Like `removeFolder`, but keeps the folder itself, which may be a mount point or a link. */
+export async function emptyFolder(folder: string): Promise<void> {
   await forEachEntry(`${folder}/`, async (path) => {
     if (await removeFile(path)) return;
     for (let next: Buffer | string | null = path; next !== null; )
       next = await removeSubfolder(next, folder);
   });
-  await rmdir(folder);
 }
 
 /** Moves its subfolders to the top, and returns the new path of one of them, if there are any. */

@@ -4,7 +4,7 @@
  * that has them can pass through it.
  */
 import { randomBytes } from 'node:crypto';
-import { chmod, mkdir, open, opendir, readdir, stat } from 'node:fs/promises';
+import { chmod, mkdir, open, opendir, readdir, rmdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -27,7 +27,7 @@ import type { Store } from '../../ports/store.ts';
 import type { PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
 import { checkVolume, type VolumeOnDisk } from '../../services/volumes/core/volume-check.ts';
 import { fileFailure, ioErrorCode } from './io-errors.ts';
-import { removeFolder } from './remove-folder.ts';
+import { emptyFolder } from './remove-folder.ts';
 import { type UsedVolume, UsedVolumes } from './used-volumes.ts';
 
 export class FileVolumeFolders implements VolumeFolders {
@@ -102,7 +102,7 @@ export class FileVolumeFolders implements VolumeFolders {
 
   remove(owner: string, name: string): Promise<void> {
     return this.#run(`${owner}/${name}`, async (volume) => {
-      await removeFolder(join(this.#directory, volume));
+      await removeData(join(this.#directory, volume));
       await this.#storeOf(volume).remove(idFileOf(volume));
       await this.#used.set(volume, undefined);
     });
@@ -220,5 +220,17 @@ async function makeFolder(path: string): Promise<boolean> {
   } catch (error) {
     if (ioErrorCode(error) !== 'EEXIST') throw error;
     return false;
+  }
+}
+
+/** A mount point or a link to another disk stays, as an empty folder for the next volume. */
+async function removeData(folder: string): Promise<void> {
+  if ((await inodeOf(folder)) === null) return;
+  await emptyFolder(folder);
+  try {
+    await rmdir(folder);
+  } catch (error) {
+    if (ioErrorCode(error) !== 'EBUSY' && ioErrorCode(error) !== 'ENOTDIR') throw error;
+    await chmod(folder, 0o777);
   }
 }

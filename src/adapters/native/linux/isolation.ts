@@ -11,7 +11,7 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, closeSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
-import { chmod, lchown, readdir } from 'node:fs/promises';
+import { chmod, chown, lchown, readdir } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { assert } from '../../../core/base/assert.ts';
@@ -99,7 +99,8 @@ interface Namespace {
 
 export class Isolation {
   readonly #init: IsolationInit;
-  #namespace: Promise<Namespace> | null = null;
+  /** By the identity of the mounted directories. Running instances may still use earlier ones. */
+  readonly #namespaces = new Map<string, Promise<Namespace>>();
 
   constructor(init: IsolationInit) {
     this.#init = init;
@@ -189,9 +190,12 @@ export class Isolation {
   }
 
   async close(): Promise<void> {
-    const namespace = await this.#namespace?.catch(() => null);
-    if (namespace) closeSync(namespace.descriptor);
-    this.#namespace = null;
+    const namespaces = [...this.#namespaces.values()];
+    this.#namespaces.clear();
+    for (const opening of namespaces) {
+      const namespace = await opening.catch(() => null);
+      if (namespace) closeSync(namespace.descriptor);
+    }
   }
 
   #ownerOf(id: string): string {
@@ -211,18 +215,22 @@ export class Isolation {
       : [instances, { source: volumes, target: VOLUMES_POINT }];
   }
 
+  /** A mount follows its directory, so a directory that was replaced needs a new namespace. */
   #open(): Promise<Namespace> {
-    this.#namespace ??= this.#openNamespace().catch((error: unknown) => {
-      this.#namespace = null;
-      throw error;
-    });
-    return this.#namespace;
+    const key = this.#mounts.map(({ source }) => identifyDirectory(source)).join();
+    const opening =
+      this.#namespaces.get(key) ??
+      this.#openNamespace().catch((error: unknown) => {
+        this.#namespaces.delete(key);
+        throw error;
+      });
+    this.#namespaces.set(key, opening);
+    return opening;
   }
 
   async #openNamespace(): Promise<Namespace> {
     const tools = findTools();
     for (const { source, target } of this.#mounts) {
-      mkdirSync(source, { recursive: true });
       mkdirSync(target, { recursive: true });
       // Instances may pass through the directory, but not list it.
       chmodSync(source, 0o711);
@@ -238,6 +246,13 @@ interface Mount {
   readonly target: string;
 }
 
+/** Creates the directory if it is missing. */
+function identifyDirectory(path: string): string {
+  mkdirSync(path, { recursive: true });
+  const { dev, ino } = statSync(path, { bigint: true });
+  return `${dev}:${ino}`;
+}
+
 /** Put before a command, these words give it a mount namespace with `source` at `target`. */
 function wordsToMount({ unshare, mount }: Tools, source: string, target: string): string[] {
   const script = '"$1" --bind "$2" "$3" && shift 3 && exec "$@"';
@@ -245,11 +260,15 @@ function wordsToMount({ unshare, mount }: Tools, source: string, target: string)
   return [unshare, '--mount', '--propagation', 'slave', ...shell];
 }
 
-/** Creates a mount namespace with these mounts, and returns its descriptor. */
+/**
+ * Creates a mount namespace with these mounts, and returns its descriptor. They are recursive,
+ * because a volume may be on a disk of its own, and `nodev`, because a container engine may have
+ * put a device file into a volume.
+ */
 async function openNamespace({ unshare, mount }: Tools, mounts: readonly Mount[]): Promise<number> {
   const script =
-    'mount=$1; shift; while [ $# -gt 0 ]; do "$mount" -o bind "$1" "$2" || exit; shift 2; done; ' +
-    'echo ready; read -r _';
+    'mount=$1; shift; while [ $# -gt 0 ]; do "$mount" -o rbind,nodev "$1" "$2" || exit; ' +
+    'shift 2; done; echo ready; read -r _';
   // Mounts and unmounts on the machine also apply in the namespace, but not the other way round.
   const words = [
     '--mount',
@@ -318,19 +337,21 @@ function isPrivileged(): boolean {
 
 /**
  * Changes the owner of the folder and its contents; null: to tendril's user. The folder comes last,
- * so that an interrupted change is repeated.
+ * so that an interrupted change is repeated. `folder` may be a link to another disk, so only root
+ * may be able to write to its parent.
  */
 export async function changeOwner(folder: string, user: ServiceUser | null): Promise<void> {
   const { uid, gid } = user ?? { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
   if (ownerOfFile(folder) === uid) return;
-  await changeOwnerOfEntries(folder, uid, gid);
+  await changeOwnerOfEntries(Buffer.from(folder), uid, gid);
   await chmod(folder, 0o700);
-  await lchown(folder, uid, gid);
+  await chown(folder, uid, gid);
 }
 
-async function changeOwnerOfEntries(folder: string, uid: number, gid: number): Promise<void> {
-  for (const entry of await readdir(folder, { withFileTypes: true })) {
-    const path = join(folder, entry.name);
+/** Paths are bytes, because the name of a file need not be valid UTF-8. */
+async function changeOwnerOfEntries(folder: Buffer, uid: number, gid: number): Promise<void> {
+  for (const entry of await readdir(folder, { withFileTypes: true, encoding: 'buffer' })) {
+    const path = Buffer.concat([folder, Buffer.from('/'), entry.name]);
     if (entry.isDirectory()) await changeOwnerOfEntries(path, uid, gid);
     await lchown(path, uid, gid);
   }
