@@ -17,7 +17,13 @@ import type { Random } from '../base/prng.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';
 import { reportedReason } from '../model/messages/messages.ts';
 import { overlaps, writableFoldersOf } from '../model/spec/host-folders.ts';
-import { hasState, IMAGE_VOLUMES, volumeOwner } from '../model/spec/volume.ts';
+import {
+  hasState,
+  IMAGE_VOLUMES,
+  possibleVolumesOf,
+  volumeNamesOf,
+  volumeOwner,
+} from '../model/spec/volume.ts';
 import type { AgentInput, EmitEffect, RecoveredInstance } from './contract.ts';
 import { CrashedStarts } from './crashed-starts.ts';
 import type { DesiredState } from './desired-state.ts';
@@ -193,9 +199,20 @@ export class InstanceLifecycle {
     instance.startCrashes = 0;
     instance.isVolumeMissing = isVolumeMissing;
     // If the parent wants another program by now, this one's failure says nothing about it.
-    if (isNodeUnable && instance.isWanted && !instance.isOutdated)
+    if (isNodeUnable && instance.isWanted && !instance.isOutdated && !this.#hasDataOf(instance))
       this.#components.desired.refuse(instance, reason);
     else this.#failed(instance, instance.report.exitCode, reason, nowMs);
+  }
+
+  /**
+   * No other node can run an instance whose data is here, so this node retries it instead of
+   * refusing it. A refused instance would not return to a cordoned node, and its update would be
+   * rolled back only at the deadline.
+   */
+  #hasDataOf({ assignment: { id, service, spec } }: InstanceOnNode): boolean {
+    return [...volumeNamesOf(spec), ...possibleVolumesOf(spec)].some((name) =>
+      this.#components.hasVolume(`${volumeOwner(id, service)}/${name}`),
+    );
   }
 
   /** Its process has outlived a restart of tendril. */

@@ -124,6 +124,24 @@ it('refuses an instance that it cannot start, until asked again (E6)', () => {
   expect(startsIn(node.step({ type: 'instanceRemoved', id: 'a-1' }))).toEqual(['a-1']);
 });
 
+it.each([
+  ['web/data', 'STARTING'],
+  ['other/data', 'REFUSED'],
+])('with the volume %s, an instance is %s after a failed start', (name, state) => {
+  const node = agent(null);
+  node.step({ type: 'volumesChanged', reports: [{ name, id: 'a'.repeat(16), state: 'present' }] });
+  const web = assignment('a-1', 0.8);
+  node.want([{ ...web, spec: { ...web.spec, volumes: [{ name: 'data', path: 'data' }] } }]);
+  node.savedUpTo(1);
+  node.step({ type: 'instanceStartFailed', id: 'a-1', reason: 'no device', isNodeUnable: true });
+  if (state === 'REFUSED') node.savedUpTo(1);
+  else expect(node.core.reports.get('a-1')?.restarts).toBe(1);
+  expect(node.core.reports.get('a-1')).toMatchObject({
+    state,
+    reason: expect.stringContaining('no device'),
+  });
+});
+
 it('does not refuse a new program because the old one failed', () => {
   const node = agent(null);
   node.want([assignment('a-1', 0.8)]);
