@@ -24,6 +24,8 @@ type Creation = CreateOutcome & { readonly config: ContainerConfig };
 export class ContainerCreator {
   readonly #components: ContainerCreatorComponents;
   readonly #instances: ContainerInstances;
+  /** By container: the image that staging has fetched. The start must not pull it again (R19). */
+  readonly #staged = new Map<string, string>();
   #transfers: Promise<ImageTransfers> | null = null;
 
   constructor(components: ContainerCreatorComponents, instances: ContainerInstances) {
@@ -89,6 +91,12 @@ export class ContainerCreator {
     const { digest } = parseImageReference(image);
     const found = (await images.inspect(image)) ?? (digest && (await images.inspect(digest)));
     if (!found) await this.#pullMissing(request, signal);
+    this.#staged.set(name, request.name);
+  }
+
+  /** The instance with this container has been removed. */
+  forget(name: string): void {
+    this.#staged.delete(name);
   }
 
   /** Loads the archive, or renews an image that the node has. Returns the name to use. */
@@ -108,6 +116,7 @@ export class ContainerCreator {
   /** By default, `latest` is renewed, but an image that a user has put on the node stays. */
   async #needsRenewal(container: string, image: ImageRequest): Promise<boolean> {
     const { engine, images } = this.#components;
+    if (this.#staged.get(container) === image.name) return false;
     const isLatest = parseImageReference(image.name).version === 'latest';
     if (image.pullPolicy === undefined ? !isLatest : image.pullPolicy !== 'always') return false;
     const present = await engine.images.inspect(image.name);

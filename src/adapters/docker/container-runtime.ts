@@ -303,6 +303,7 @@ export class ContainerRuntime implements Runtime {
         await this.#reachEngine();
         await this.#engine.removeContainer(containerName(this.#node, id));
         await this.#imageVolumes.release(id);
+        this.#creator.forget(containerName(this.#node, id));
         if (instance) this.#files.forget(instance.containerId);
         this.#instances.delete(id);
         this.#queue.notifyChanged(id);

@@ -128,3 +128,19 @@ test('without a policy nothing is looked for, and a node that pulls nothing writ
   cleaner.keepFor(null);
   expect(clock.nextAtMs()).toBeNull();
 });
+
+test('the start of a staged instance does not pull its image again (R19)', async () => {
+  const program = { image, imagePullPolicy: 'always', command: ['true'] };
+  const spec = serviceSpecSchema.parse({ runtime: 'container', ...program });
+  const assignment = { id: 'a-1', service: 'a', spec };
+  const request = { assignment, hostPorts: {}, address: '127.0.0.1' };
+  await runtime.stage({ assignment });
+  await registry.push('pushed after staging');
+  const staged = registry.layerRequests();
+  await runtime.start(request);
+  expect(registry.layerRequests()).toBe(staged);
+
+  await runtime.remove('a-1');
+  await runtime.start(request);
+  expect(registry.layerRequests()).toBeGreaterThan(staged);
+});
