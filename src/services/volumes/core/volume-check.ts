@@ -4,7 +4,8 @@
  *  E10. No instance starts on another folder in the place of a volume that has been used, unless an
  *       operator has accepted the loss of that volume.
  */
-import type { KnownVolume } from '../../../core/model/messages/volume-ids.ts';
+import { splitLevel } from '../../../core/base/ids.ts';
+import type { KnownVolume, VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 
 export interface VolumeOnDisk {
   /** The id beside the folder. Null: there is none. */
@@ -43,4 +44,27 @@ function describeProblem({ folder, id }: VolumeOnDisk): string {
   if (folder === 'absent') return 'is gone';
   if (folder === 'replaced') return 'was replaced by an empty folder';
   return id === null ? 'has no id file beside it' : 'belongs to another volume';
+}
+
+/**
+ * The name of a volume contains the level of its service, which changes when a site gets a parent
+ * at another depth: `db.1/data` becomes `db.2/data`. Returns the former name if the node has only
+ * that volume and no instance uses it, and otherwise null. `assignedOwners`: such as `db.1`.
+ */
+export function findVolumeOfOtherLevel(
+  owner: string,
+  name: string,
+  reports: readonly VolumeReport[],
+  assignedOwners: readonly string[],
+): string | null {
+  const own = splitLevel(owner);
+  if (own.level === 0 || reports.some((one) => one.name === `${owner}/${name}`)) return null;
+  const former = reports.find((report) => {
+    const [otherOwner = '', otherName] = report.name.split('/');
+    const other = splitLevel(otherOwner);
+    const isSameService = other.name === own.name && other.level > 0;
+    const isUnused = report.state !== 'missing' && !assignedOwners.includes(otherOwner);
+    return isSameService && otherName === name && isUnused;
+  });
+  return former?.name ?? null;
 }

@@ -1,10 +1,12 @@
 /** The volumes of a node. Tells the agent when one appears, disappears or returns. */
 import { isEqual } from '../../../core/base/equal.ts';
+import { levelOf } from '../../../core/base/ids.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { possibleVolumesOf, volumeOwner } from '../../../core/model/spec/volume.ts';
 import type { PlacedVolume, VolumeFolders } from '../../../ports/volume-folders.ts';
+import { findVolumeOfOtherLevel } from '../core/volume-check.ts';
 
 export interface NodeVolumesComponents {
   readonly folders: VolumeFolders;
@@ -41,7 +43,8 @@ export class NodeVolumes {
     return this.#components.folders.check(assignment);
   }
 
-  place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
+  async place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
+    await this.#refuseOtherLevel(assignment);
     return this.#components.folders.place(assignment);
   }
 
@@ -61,5 +64,24 @@ export class NodeVolumes {
     if (user) throw new CodedError('conflict', `volume ${owner}/${name} is used by ${user.id}`);
     await this.#components.folders.remove(owner, name);
     void this.refresh();
+  }
+
+  /** E10, for a site that has moved in the tree. Rejects with `volume_missing`. */
+  async #refuseOtherLevel({ id, service, spec }: Assignment): Promise<void> {
+    const owner = volumeOwner(id, service);
+    const isNew = (name: string) => !this.#reports.some((one) => one.name === `${owner}/${name}`);
+    const names = spec.volumes.map(({ name }) => name).filter(isNew);
+    if (levelOf(id) === 0 || names.length === 0) return;
+    const reports = await this.#components.folders.list(); // the first listing may not be done
+    const owners = this.#components.assignments().map((one) => volumeOwner(one.id, one.service));
+    for (const name of names) {
+      const former = findVolumeOfOtherLevel(owner, name, reports, owners);
+      if (former === null) continue;
+      const [formerOwner] = former.split('/');
+      throw new CodedError(
+        'volume_missing',
+        `the node has ${former} from another level of the tree; to use it, rename volumes/${formerOwner} to volumes/${owner} in the data directory, or else delete that volume`,
+      );
+    }
   }
 }
