@@ -13,19 +13,27 @@ const foldersIn = (path: string): readonly string[] =>
     .map((name) => `${path}/${name}`)
     .filter((child) => statSync(join(root, child)).isDirectory());
 
-test('ARCHITECTURE.md names every room', () => {
-  const map = read('ARCHITECTURE.md');
-  const rooms = ['src/core', 'src/adapters', 'src', 'test'].flatMap(foldersIn);
-  expect(rooms.filter((room) => !map.includes(`\`${room}/\``))).toEqual([]);
+test.each([
+  ['ARCHITECTURE.md', 'src'],
+  ['ARCHITECTURE.md', 'src/features'],
+  ['ARCHITECTURE.md', 'src/services'],
+  ['src/core/README.md', 'src/core'],
+  ['src/adapters/README.md', 'src/adapters'],
+  ['test/README.md', 'test'],
+])('%s names every folder in %s', (page, parent) => {
+  expect(foldersIn(parent).filter((folder) => !read(page).includes(`\`${folder}/`))).toEqual([]);
 });
 
-test('ARCHITECTURE.md names nothing that is not there', () => {
-  const named = [
-    ...read('ARCHITECTURE.md').matchAll(
-      /`((?:src|test|bench|scripts|docs|examples|bin|web)\/[\w./-]*)`/g,
-    ),
-  ].map(([, path = '']) => path);
-  expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([]);
+test('the pages for contributors name only files that exist', () => {
+  const pages = ourFiles().filter((path) => /^([A-Z]+|(src|test)\/.*)\.md$/.test(path));
+  const named = /`((?:src|test|bench|scripts|docs|examples|bin|web)\/[\w./-]*)`/g;
+  const missing = pages.flatMap((page) =>
+    [...read(page).matchAll(named)]
+      .map(([, path = '']) => path)
+      .filter((path) => !path.includes('NAME') && !existsSync(join(root, path)))
+      .map((path) => `${page}: ${path}`),
+  );
+  expect(missing).toEqual([]);
 });
 
 test('docs/adr/README.md lists every decision', () => {

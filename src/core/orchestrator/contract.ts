@@ -97,7 +97,9 @@ export interface OrchestratorInit {
   readonly name: string;
   readonly epoch: string;
   readonly software: string;
-  /** Defaults to `PROTOCOL_VERSION`. A program on trial uses the version of its predecessor (UP6). */
+  /**
+   * Defaults to `PROTOCOL_VERSION`. A program on trial uses the version of its predecessor (UP6).
+   */
   readonly protocol?: number | undefined;
   /** For services that name them in their environment or files. */
   readonly labels?: Readonly<Record<string, string>> | undefined;

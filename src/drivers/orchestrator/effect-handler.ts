@@ -1,4 +1,4 @@
-/** How a feature does the I/O that its controller asks for. `src/features/effects.ts` lists them. */
+/** How a feature does the I/O that its controller asks for (`src/features/effects.ts`). */
 import type { SecretCipher } from '../../core/model/spec/secrets.ts';
 import type { FeatureEffect, FeatureInput } from '../../features/orchestrator.ts';
 import type { Clock } from '../../ports/clock.ts';
