@@ -18,6 +18,8 @@ type SigningKey = Awaited<ReturnType<typeof newKey>>;
 export class IdentityProvider {
   /** The groups of each user. A change shows in the next ID token. */
   readonly groups = new Map<string, string[]>();
+  /** The registered clients. A change counts after `replaceKey`. */
+  readonly clientIds = [CLIENT_ID];
   idTokenSeconds = 3_600;
   /** While it is set, it answers all requests in the place of the provider. */
   fault: RequestListener | null = null;
@@ -44,15 +46,13 @@ export class IdentityProvider {
     const key = await newKey();
     const provider = new Provider(this.issuer, {
       jwks: { keys: [{ ...(await exportJWK(key.privateKey)), kid: key.kid }] },
-      clients: [
-        {
-          client_id: CLIENT_ID,
-          token_endpoint_auth_method: 'none',
-          id_token_signed_response_alg: 'ES256',
-          grant_types: ['urn:ietf:params:oauth:grant-type:device_code', 'refresh_token'],
-          response_types: [],
-        },
-      ],
+      clients: this.clientIds.map((id) => ({
+        client_id: id,
+        token_endpoint_auth_method: 'none',
+        id_token_signed_response_alg: 'ES256',
+        grant_types: ['urn:ietf:params:oauth:grant-type:device_code', 'refresh_token'],
+        response_types: [],
+      })),
       claims: { email: ['email', 'email_verified'], groups: ['groups'] },
       conformIdTokenClaims: false,
       cookies: { keys: [randomUUID()] },
@@ -75,7 +75,7 @@ export class IdentityProvider {
     const provider = this.#running?.provider;
     const code = await provider?.DeviceCode.findByUserCode(userCode.replace('-', ''));
     if (!provider || !code) throw new Error(`no code ${userCode}`);
-    const grant = new provider.Grant({ accountId, clientId: CLIENT_ID });
+    const grant = new provider.Grant({ accountId, clientId: code.clientId });
     grant.addOIDCScope(SCOPE);
     await Object.assign(code, { accountId, grantId: await grant.save(), scope: SCOPE }).save();
   }

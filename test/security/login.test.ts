@@ -1,7 +1,14 @@
 /** `tendril login` at a real provider, and what its user may do on the machines of a cluster. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { call } from '../../src/adapters/tls/call.ts';
 import { certificateFingerprint } from '../../src/adapters/tls/fingerprint.ts';
 import { loadConfig } from '../../src/cli/context/config-file.ts';
+import { defaultClientId } from '../../src/core/model/oidc.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { IdentityProvider } from '../rig/identity-provider.ts';
 import { startCommand } from '../rig/running-command.ts';
@@ -21,9 +28,43 @@ async function declare(kind: string, name: string, spec: object): Promise<void> 
   expect(await apply('root', manifest(kind, name, spec))).toMatchObject({ exitCode: 0 });
 }
 
-async function tokenOfAda(): Promise<string | undefined> {
+async function tokenOf(context: string): Promise<string | undefined> {
   const { contexts } = await loadConfig({ env: site.env, home: site.directory });
-  return contexts.find(({ name }) => name === 'ada')?.token;
+  return contexts.find(({ name }) => name === context)?.token;
+}
+
+const fingerprintOf = async (name: string) =>
+  certificateFingerprint((await site.target(name)).caPem ?? '');
+const clientIdOf = async (name: string) => defaultClientId(await fingerprintOf(name));
+
+async function signIn(...words: string[]): Promise<void> {
+  const login = startCommand(site, ...words);
+  const code = await site.until(
+    'a code',
+    () => /the code (\S+)\./.exec(login.said.stderr)?.[1],
+    WAIT_MS,
+  );
+  await provider.confirm(code, 'ada');
+  expect(await login.ended, login.said.stderr).toBe(0);
+}
+
+/** A server with the keys of ulm, whose responses the test chooses. */
+async function hostileSite() {
+  const read = (file: string) =>
+    readFile(join(site.node('ulm').directory, 'documents', file), 'utf8');
+  const ownCa = await read('ca.pem');
+  const claims = { ca: () => ownCa, clientId: '' };
+  const identity = { key: await read('replica-key.pem'), cert: await read('replica.pem') };
+  const server = createServer(identity, ({ url }, response) => {
+    const login = { issuer: provider.issuer, clientId: claims.clientId };
+    const body = url === '/v1/ca' ? { caPem: claims.ca(), nowMs: Date.now() } : login;
+    response.setHeader('content-type', 'application/json').end(JSON.stringify(body));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const words = ['login', 'shop', '--server', url, '--fingerprint', await fingerprintOf('ulm')];
+  return { claims, ownCa, words };
 }
 
 beforeAll(async () => {
@@ -32,6 +73,8 @@ beforeAll(async () => {
     clusters: { ulm: 1 },
     flags: (name) => (name === 'root' ? ['--oidc-issuer', provider.issuer] : []),
   });
+  provider.clientIds.push(await clientIdOf('root'), await clientIdOf('ulm'));
+  await provider.replaceKey();
   await declare('Namespace', 'shop', {});
   await declare('RoleBinding', 'shop', {
     ...{ role: 'developer', groups: ['shop-team'], namespaces: ['shop'] },
@@ -43,6 +86,39 @@ afterAll(async () => {
   provider?.close();
 });
 
+test('ST3: a site gets no ID token that the root accepts', async () => {
+  provider.groups.set('ada', ['shop-team']);
+  const { claims, ownCa, words } = await hostileSite();
+  const root = await site.target('root');
+  claims.clientId = await clientIdOf('root');
+  expect((await site.cli(...words)).stderr).toContain('may belong to another orchestrator');
+  expect((await site.cli(...words, '--client-id', 'tendril')).stderr).toContain('may belong');
+  // The first response sets up TLS. The second one would make the root's client id look right.
+  for (const forged of [`${root.caPem}`, `${root.caPem}${ownCa}`]) {
+    const responses = [ownCa];
+    claims.ca = () => responses.pop() ?? forged;
+    expect((await site.cli(...words)).stderr).toContain('reports another CA');
+  }
+
+  Object.assign(claims, { ca: () => ownCa, clientId: await clientIdOf('ulm') });
+  await signIn(...words);
+  const request = { url: root.server, trust: null, method: 'GET', path: '/v1/whoami' } as const;
+  await expect(call({ ...request, token: await tokenOf('shop') })).rejects.toThrow(
+    'another client',
+  );
+  // The site is stolen after the first login.
+  claims.clientId = await clientIdOf('root');
+  expect((await site.cli('--context', 'shop', 'login')).stderr).toContain('may belong');
+});
+
+test('ST3: a client id that the provider has chosen counts once the user has named it', async () => {
+  const { claims, words } = await hostileSite();
+  claims.clientId = 'tendril';
+  expect((await site.cli(...words)).stderr).toContain('--client-id');
+  await signIn(...words, '--client-id', 'tendril');
+  await signIn('--context', 'shop', 'login');
+});
+
 test('a user signs in, and has the roles of her groups, also in a cluster', async () => {
   provider.groups.set('ada', ['shop-team']);
   // So short that each command renews it.
@@ -50,21 +126,14 @@ test('a user signs in, and has the roles of her groups, also in a cluster', asyn
   const { caPem, server } = await site.target('root');
   const words = ['login', 'ada', '--server', server, '--fingerprint'];
   expect((await site.cli(...words, '0'.repeat(64))).stderr).toContain('another fingerprint');
-  const login = startCommand(site, ...words, certificateFingerprint(caPem ?? ''));
-  const code = await site.until(
-    'a code',
-    () => /the code (\S+)\./.exec(login.said.stderr)?.[1],
-    WAIT_MS,
-  );
-  await provider.confirm(code, 'ada');
-  expect(await login.ended, login.said.stderr).toBe(0);
-  const first = await tokenOfAda();
+  await signIn(...words, certificateFingerprint(caPem ?? ''));
+  const first = await tokenOf('ada');
 
   // At the same time, because the provider ends a login whose refresh token is used twice.
   const answers = await Promise.all([asAda('whoami'), asAda('whoami', '--cluster', 'ulm')]);
   for (const { stderr, stdout } of answers)
     expect(stdout, stderr).toMatch(/oidc:ada@example.org.*developer/s);
-  expect(await tokenOfAda()).not.toBe(first);
+  expect(await tokenOf('ada')).not.toBe(first);
   expect((await asAda('get', 'users')).stderr).toContain('users.read');
   expect((await site.cli('--context', 'ulm', 'login', 'x')).stderr).toContain('--oidc-issuer');
 });

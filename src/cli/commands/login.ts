@@ -1,16 +1,32 @@
-/** `tendril login` */
+/**
+ * `tendril login`
+ *
+ *  ST3. The server never chooses the audience of an ID token. The client id is derived from the CA
+ *       that the connection trusts, or the user has named it for this CA.
+ */
 import { type Command, InvalidArgumentError } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
 import { caResponseSchema } from '../../core/model/messages/join.ts';
-import { oidcClientSchema } from '../../core/model/oidc.ts';
+import { defaultClientId, oidcClientSchema } from '../../core/model/oidc.ts';
+import { fingerprintOfCa } from '../../formats/pinned-ca.ts';
 import { accept } from '../api/accept.ts';
 import { ApiTransport } from '../api/transport.ts';
-import { CONTEXT_NAME_LENGTH, loadConfig, saveContext } from '../context/config-file.ts';
+import {
+  CONTEXT_NAME_LENGTH,
+  type Context,
+  loadConfig,
+  saveContext,
+} from '../context/config-file.ts';
 import { signIn } from '../context/login.ts';
 import { chooseTarget, type OrchestratorTarget } from '../context/target.ts';
 import { HintedError } from '../hinted-error.ts';
 import { addExamples } from '../options.ts';
 import type { Shell } from '../shell.ts';
+
+interface LoginFlags {
+  readonly fingerprint?: string;
+  readonly clientId?: string;
+}
 
 export function register(program: Command, shell: Shell): void {
   const login = program
@@ -20,21 +36,27 @@ export function register(program: Command, shell: Shell): void {
         'The first time, give --server, and --fingerprint or --ca. Commands renew the login by themselves.',
     )
     .argument('[name]', 'name of the context (default: the present login, or the host)')
-    .option('--fingerprint <HASH>', 'hash of the CA, as `tendril up` shows it', parseFingerprint);
+    .option('--fingerprint <HASH>', 'hash of the CA, as `tendril up` shows it', parseFingerprint)
+    .option('--client-id <ID>', 'the --oidc-client-id of the orchestrator, if it has one');
   addExamples(
     login,
     'tendril login --server hq.example.org --fingerprint "$(cat fingerprint)"',
     'tendril login',
-  ).action(async (given: string | undefined, flags: { fingerprint?: string }, called: Command) => {
+  ).action(async (given: string | undefined, flags: LoginFlags, called: Command) => {
     const target = anonymous(
       await chooseTarget(shell, { ...called.optsWithGlobals(), token: '' }),
       flags,
     );
     const name = await chooseName(shell, given, target);
     const { caPem, client } = await askOrchestrator(shell, target);
-    await checkAudience(shell, name, caPem, client);
-    const { cluster = [], namespace, server } = target;
-    const place = { server, caPem, ...(cluster.length > 0 && { cluster: cluster.join('/') }) };
+    const ca = trustedCa(target, caPem);
+    await checkAudience(shell, { name, ca, named: client.clientId, given: flags.clientId });
+    const { cluster = [], namespace } = target;
+    const place = {
+      server: target.server,
+      caPem: ca.pem,
+      ...(cluster.length > 0 && { cluster: cluster.join('/') }),
+    };
     const context = { name, namespace, ...place, ...(await signIn(shell, client)) };
     await saveContext(context, { makeCurrent: true }, shell);
     shell.stdout.write(`signed in; now using context ${name}\n`);
@@ -47,10 +69,7 @@ function parseFingerprint(text: string): string {
 }
 
 /** The present token may be that of another orchestrator, or may have expired. */
-function anonymous(
-  target: OrchestratorTarget,
-  { fingerprint }: { readonly fingerprint?: string },
-): OrchestratorTarget {
+function anonymous(target: OrchestratorTarget, { fingerprint }: LoginFlags): OrchestratorTarget {
   const withoutToken = { ...target, token: '', freshToken: undefined };
   if (fingerprint !== undefined)
     return { ...withoutToken, caPem: null, caFingerprint: fingerprint };
@@ -75,22 +94,48 @@ async function chooseName(
   throw new HintedError('conflict', `context ${name} has a token of its own`, [], hint);
 }
 
-/** A site that names the client id of the root would get ID tokens that the root accepts. */
+interface TrustedCa {
+  readonly pem: string;
+  readonly fingerprint: string;
+}
+
+/** `reported`: the CA that the server claims. It could be the root's, or a bundle with the root's. */
+function trustedCa(target: OrchestratorTarget, reported: string): TrustedCa {
+  const fingerprint = fingerprintOfCa(reported);
+  const pinned =
+    target.caPem === null ? target.caFingerprint : fingerprintOfCa(target.caPem.trim());
+  if (fingerprint !== null && fingerprint === pinned) return { pem: reported, fingerprint };
+  const what = `${target.server} reports another CA than the one that you trust for it`;
+  const hint = 'Check the address. The file of --ca must contain only the CA of this orchestrator.';
+  throw new HintedError('certificate_refused', what, [], hint);
+}
+
+interface AudienceCheck {
+  /** Of the context that the login creates or replaces. */
+  readonly name: string;
+  readonly ca: TrustedCa;
+  /** The client id that the server names. */
+  readonly named: string;
+  /** `--client-id` */
+  readonly given: string | undefined;
+}
+
+/** ST3. A site that names the client id of the root would get ID tokens that the root accepts. */
 async function checkAudience(
   shell: Shell,
-  name: string,
-  caPem: string,
-  { clientId, issuer }: { readonly clientId: string; readonly issuer: string },
+  { ca, given, name, named }: AudienceCheck,
 ): Promise<void> {
-  const other = (await loadConfig(shell)).contexts.find(
-    ({ login, ...context }) =>
-      login?.issuer === issuer &&
-      login.clientId === clientId &&
-      context.name !== name &&
-      context.caPem !== caPem,
-  );
+  if (given === undefined && named === defaultClientId(ca.fingerprint)) return;
+  const users = (await loadConfig(shell)).contexts.filter(({ login }) => login?.clientId === named);
+  const isSameCa = ({ caPem }: Context) => fingerprintOfCa(caPem) === ca.fingerprint;
+  if (given === undefined ? !users.some(isSameCa) : given !== named) {
+    const what = `the server asks for a login with a client id that may belong to another orchestrator`;
+    const hint = 'Ask its operator for its client id, and give that with --client-id.';
+    throw new HintedError('login_refused', what, [], hint);
+  }
+  const other = users.find((context) => context.name !== name && !isSameCa(context));
   if (!other) return;
-  const what = `context ${other.name} uses the client id ${clientId} for another orchestrator, which would accept the same login`;
+  const what = `context ${other.name} uses the client id ${named} for another orchestrator, which would accept the same login`;
   const hint = 'Give each orchestrator its own --oidc-client-id, or reach a site with --cluster.';
   throw new HintedError('conflict', what, [], hint);
 }

@@ -24,6 +24,14 @@ export const oidcClientSchema = z.object({
 });
 export type OidcClient = z.output<typeof oidcClientSchema>;
 
+/**
+ * The client id of an orchestrator without `--oidc-client-id`. It names the orchestrator's CA, so
+ * no other orchestrator accepts an ID token with this audience.
+ */
+export function defaultClientId(caFingerprint: string): string {
+  return `tendril-${caFingerprint.slice(0, 32)}`;
+}
+
 export interface OidcSettings extends OidcClient {
   /** The claim of an ID token that lists the groups of its user. */
   readonly groupsClaim: string;

@@ -12,6 +12,7 @@ import { makeToken } from '../../adapters/tls/token-secret.ts';
 import { bearerToken } from '../../api/access/authentication.ts';
 import { type ApiServer, createApi } from '../../api/api.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import type { OidcSettings } from '../../core/model/oidc.ts';
 import type { Position } from '../../core/model/spec/service.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { closeAll } from '../../drivers/close-all.ts';
@@ -22,6 +23,7 @@ import type { Logger } from '../../ports/logger.ts';
 import { readInstanceMetrics } from '../../services/connections/node/instance-metrics.ts';
 import type { Relay } from '../../services/connections/node/relay.ts';
 import type { Subsystem } from '../subsystem.ts';
+import { completeOidc } from '../up/oidc-settings.ts';
 import { type ApiBackendComponents, createBackend } from './api-backend.ts';
 import {
   createChildJoinService,
@@ -55,6 +57,7 @@ export class OrchestratorApi implements Subsystem {
   readonly logins: Logins;
   readonly #components: OrchestratorApiComponents;
   readonly #init: OrchestratorApiInit;
+  readonly #oidc: OidcSettings | undefined;
   readonly #backend: OrchestratorBackend;
   readonly #forwarding: LeaderForwarding;
   #api: ApiServer | null = null;
@@ -65,7 +68,9 @@ export class OrchestratorApi implements Subsystem {
     const { identity } = components;
     this.#components = components;
     this.#init = init;
-    this.logins = new Logins(components, init.profile.oidc);
+    const { oidc } = init.profile;
+    this.#oidc = oidc && completeOidc(oidc, certificateFingerprint(identity.caPem));
+    this.logins = new Logins(components, this.#oidc);
     this.#backend = createBackend({ ...components, logins: this.logins }, init);
     this.#forwarding = new LeaderForwarding(init.profile.name, () => identity.replica);
   }
@@ -81,7 +86,7 @@ export class OrchestratorApi implements Subsystem {
       formations: createFormationService(this.#components, this.#init),
       replicas: createReplicaJoinService(this.#components, this.#init),
       blobs: artifacts,
-      oidc: this.#init.profile.oidc,
+      oidc: this.#oidc,
       upgrades: this.#components.upgrades,
       serveTunnel: (socket, head) =>
         this.#components.relay.serveParent(socket, head, (request) => {

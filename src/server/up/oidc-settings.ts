@@ -2,12 +2,16 @@
 import type { Command } from 'commander';
 import * as z from 'zod/mini';
 import { CodedError } from '../../core/model/errors.ts';
-import { type OidcSettings, oidcClientSchema } from '../../core/model/oidc.ts';
+import { defaultClientId, type OidcSettings, oidcClientSchema } from '../../core/model/oidc.ts';
 import { validate } from '../../core/model/validation.ts';
 
-export const oidcSettingsSchema = z.extend(oidcClientSchema, { groupsClaim: z.string() });
+export const oidcSettingsSchema = z.extend(oidcClientSchema, {
+  clientId: z.optional(oidcClientSchema.shape.clientId),
+  groupsClaim: z.string(),
+});
+type StoredOidcSettings = z.output<typeof oidcSettingsSchema>;
 
-const OIDC_DEFAULTS = { clientId: 'tendril', groupsClaim: 'groups' } as const;
+const GROUPS_CLAIM = 'groups';
 
 export interface OidcFlags {
   /** false: `--no-oidc-issuer`. */
@@ -17,24 +21,25 @@ export interface OidcFlags {
 }
 
 export function addOidcFlags(command: Command): void {
-  const { clientId, groupsClaim } = OIDC_DEFAULTS;
   command
     .option('--oidc-issuer <URL>', 'accept the users of this identity provider')
-    .option('--oidc-client-id <ID>', `id of tendril at the provider (default: ${clientId})`)
-    .option('--oidc-groups-claim <NAME>', `claim with the groups (default: ${groupsClaim})`)
+    .option('--oidc-client-id <ID>', 'client id at the provider (default: derived from the CA)')
+    .option('--oidc-groups-claim <NAME>', `claim with the groups (default: ${GROUPS_CLAIM})`)
     .option('--no-oidc-issuer', 'accept these users no more');
 }
 
 /** Undefined: there is no provider. Throws `invalid_request`. */
-export function settleOidc(flags: OidcFlags, stored?: OidcSettings): OidcSettings | undefined {
+export function settleOidc(
+  flags: OidcFlags,
+  stored?: StoredOidcSettings,
+): StoredOidcSettings | undefined {
   const { oidcIssuer: issuer = stored?.issuer, oidcClientId, oidcGroupsClaim } = flags;
   if (issuer === false || (issuer ?? oidcClientId ?? oidcGroupsClaim) === undefined)
     return undefined;
-  const before = stored ?? OIDC_DEFAULTS;
   const settings = validate(oidcSettingsSchema, {
     issuer,
-    clientId: oidcClientId ?? before.clientId,
-    groupsClaim: oidcGroupsClaim ?? before.groupsClaim,
+    clientId: oidcClientId ?? stored?.clientId,
+    groupsClaim: oidcGroupsClaim ?? stored?.groupsClaim ?? GROUPS_CLAIM,
   });
   if (settings.ok) return settings.value;
   throw new CodedError(
@@ -43,4 +48,9 @@ export function settleOidc(flags: OidcFlags, stored?: OidcSettings): OidcSetting
       ? '--oidc-issuer: expected the https:// address of the provider'
       : '--oidc-client-id: expected 1 to 256 characters',
   );
+}
+
+/** Fills in the default client id, which is not known before the orchestrator has a CA. */
+export function completeOidc(stored: StoredOidcSettings, caFingerprint: string): OidcSettings {
+  return { ...stored, clientId: stored.clientId ?? defaultClientId(caFingerprint) };
 }

@@ -1,8 +1,10 @@
 /** What `tendril up` shows at a terminal once the node runs, and the context that it writes. */
+
 import { certificateFingerprint } from '../../adapters/tls/fingerprint.ts';
 import { saveContext } from '../../cli/context/config-file.ts';
 import type { Shell } from '../../cli/shell.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { defaultClientId } from '../../core/model/oidc.ts';
 import type { Logger } from '../../ports/logger.ts';
 import { warningsOf } from '../worker/agent.ts';
 import type { RunningNode } from './up.ts';
@@ -35,11 +37,15 @@ export function describeNode({
   }
   lines.push(`  data        ${directory}`);
   if (api && profile.policyModule) lines.push(`  scheduler   ${profile.policyModule}`);
-  if (api && profile.oidc)
+  if (api && profile.oidc) {
+    const { clientId } = profile.oidc;
+    const fingerprint = certificateFingerprint(api.caPem);
     lines.push(
+      `  client id   ${clientId ?? defaultClientId(fingerprint)}`,
       `  users       tendril login --server ${api.url} --fingerprint \\`,
-      `                ${certificateFingerprint(api.caPem)}`,
+      `                ${fingerprint}${clientId ? ` --client-id ${clientId}` : ''}`,
     );
+  }
   const available = runtimes.filter((runtime) => runtime.available);
   if (available.length > 0) {
     lines.push(`  runs        ${available.map((runtime) => runtime.name).join(', ')}`);
