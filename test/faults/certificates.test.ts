@@ -28,7 +28,7 @@ afterAll(async () => {
 
 async function certificate(
   node: string,
-  file: 'member.pem' | 'replica.pem',
+  file: 'member.pem' | 'node.pem',
 ): Promise<X509Certificate> {
   return new X509Certificate(await readFile(join(site.directory, node, 'documents', file)));
 }
@@ -36,8 +36,8 @@ async function certificate(
 const HELD = [
   ['garching-1', 'member.pem'],
   ['garching', 'member.pem'],
-  ['garching', 'replica.pem'],
-  ['root', 'replica.pem'],
+  ['garching', 'node.pem'],
+  ['root', 'node.pem'],
 ] as const;
 
 test('certificates are renewed before they expire; links and instances are not interrupted', async () => {

@@ -76,7 +76,6 @@ test('a site that was set up in 1970 works, and renews its certificates when the
   const [offsetS, port] = [epoch(), await freePort()];
   for (const name of ['root', 'till']) await setClock(name, offsetS);
   root = await boot('root', port, ['--listen', `127.0.0.1:${port}`, '--no-worker']);
-  // To this process, the certificate of the root has expired.
   const admin = (await read(root, 'admin-token')).trim();
   const url = `https://127.0.0.1:${port}`;
   const request = { url, method: 'POST', path: '/v1/tokens', body: { role: 'worker' } } as const;
@@ -115,7 +114,7 @@ test('a root that boots a year ahead keeps its members, also once its clock is r
   await root.stop();
   await setClock('root', YEAR_S);
   await root.start();
-  expect(await expiryOf(root, 'replica.pem')).toBeGreaterThan(Date.now() + YEAR_S * 1000);
+  expect(await expiryOf(root, 'node.pem')).toBeGreaterThan(Date.now() + YEAR_S * 1000);
   await untilConnected();
 
   await root.stop();
@@ -123,4 +122,12 @@ test('a root that boots a year ahead keeps its members, also once its clock is r
   await root.start();
   await untilConnected();
   await site.running('root', 'pos', 1);
+});
+
+test('a worker that boots ten years ahead connects, and gets new work', async () => {
+  await worker.powerCut();
+  await setClock('till', 10 * YEAR_S);
+  await worker.start();
+  await site.apply('root', 'scale');
+  await site.running('root', 'scale', 1);
 });

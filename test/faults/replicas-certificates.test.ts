@@ -22,7 +22,7 @@ beforeAll(async () => {
 afterAll(() => group?.close());
 
 async function certificate(name: string): Promise<X509Certificate> {
-  const file = name === 'root-1' ? 'member.pem' : 'replica.pem';
+  const file = name === 'root-1' ? 'member.pem' : 'node.pem';
   return new X509Certificate(await readFile(join(group.site.directory, name, 'documents', file)));
 }
 

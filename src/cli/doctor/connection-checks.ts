@@ -20,6 +20,8 @@ const DAY_MS = 86_400_000;
  * soon was not renewed in several attempts.
  */
 const CERTIFICATE_WARN_MS = 14 * DAY_MS;
+/** The certificate of a voter ends in the year 9999. */
+const NO_EXPIRY_MS = 1_000 * 365 * DAY_MS;
 /** Certificates allow a difference of 5 minutes. Smaller ones make logs and tokens confusing. */
 const CLOCK_WARN_MS = 30_000;
 const CLOCK_FAIL_MS = 5 * 60_000;
@@ -110,7 +112,8 @@ function checkClock(answer: unknown, middleMs: number): Check[] {
 }
 
 function checkExpiry(leftMs: number): Check {
-  const finding = `the certificate of the orchestrator expires in ${formatAge(leftMs)}`;
+  const expiry = leftMs > NO_EXPIRY_MS ? 'does not expire' : `expires in ${formatAge(leftMs)}`;
+  const finding = `the certificate of the orchestrator ${expiry}`;
   if (leftMs > CERTIFICATE_WARN_MS) return { name: 'certificate', result: 'ok', finding };
   return {
     name: 'certificate',

@@ -170,8 +170,9 @@ export class ReplicaIdentity {
     return publicKeyFingerprint(new X509Certificate(this.#certificates.certificatePem));
   }
 
+  /** Of the node's certificate, which decides when both are renewed. The other may not expire. */
   get validity() {
-    return validityOf(this.#certificates.certificatePem);
+    return validityOf(this.#certificates.nodeCertificatePem);
   }
 
   get request(): { readonly csrPem: string; readonly serverNames: readonly string[] } {
@@ -190,13 +191,13 @@ export class ReplicaIdentity {
     const { request } = this;
     // A machine that boots in 1970 with a new address must not sign an expired certificate.
     const signedAtMs = Math.max(nowMs, this.#issued ? this.validity.issuedAtMs : 0);
-    const own = { ...request, id, name, nowMs: signedAtMs, lifetimeMs };
+    const own = { ...request, id, name, nowMs: signedAtMs, lifetimeMs, holdsAuthority: true };
     const issued = this.#authority
       ? await issueCertificates(this.#authority, own)
       : await (
           askVoter ?? (() => Promise.reject(new CodedError('unavailable', 'no voter can be asked')))
         )(request);
-    checkNotExpired(issued.certificatePem, nowMs);
+    checkNotExpired(issued.nodeCertificatePem, nowMs);
     await storeCertificates(this.#store, issued);
     this.#issued = issued;
   }
@@ -242,8 +243,9 @@ export class ReplicaIdentity {
     const isPaired = new X509Certificate(certificatePem).checkPrivateKey(
       createPrivateKey(this.#keyPem),
     );
-    const isDue = renewAtMs(validityOf(certificatePem), 0) <= nowMs;
-    return isPaired && !isDue && coversNames(certificatePem, this.#init.serverNames);
+    const isDue = renewAtMs(this.validity, 0) <= nowMs;
+    const expires = validityOf(certificatePem).notAfterMs < validityOf(this.#caPem).notAfterMs;
+    return isPaired && !isDue && !expires && coversNames(certificatePem, this.#init.serverNames);
   }
 }
 
@@ -257,6 +259,11 @@ export async function issueCertificates(
     readonly serverNames: readonly string[];
     readonly nowMs: number;
     readonly lifetimeMs: number | undefined;
+    /**
+     * The replica's certificate then does not expire, so that clients with any clock accept it
+     * (ADR 0054). A thief of its key has the key of the authority too.
+     */
+    readonly holdsAuthority?: boolean;
   },
 ): Promise<IssuedCertificates> {
   const { csrPem, id, name, serverNames, nowMs } = input;
@@ -268,7 +275,7 @@ export async function issueCertificates(
       name,
       serverNames,
       nowMs,
-      ...lifetime,
+      ...(input.holdsAuthority ? { lifetimeMs: Number.POSITIVE_INFINITY } : lifetime),
     }),
     nodeCertificatePem: await authority.signChild({
       csrPem,

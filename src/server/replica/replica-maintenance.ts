@@ -39,7 +39,7 @@ export interface ReplicaMaintenanceComponents {
   readonly group: ReplicatedGroup;
   readonly events: ReplicaEvents;
   readonly parent: ParentConnection;
-  readonly port: Pick<OrchestratorListener, 'url'>;
+  readonly port: Pick<OrchestratorListener, 'server' | 'url'>;
 }
 
 interface ProgramVersion {
@@ -139,12 +139,14 @@ export class ReplicaMaintenance implements Subsystem {
   }
 
   async #fulfil(): Promise<void> {
-    const { identity, parent, logger } = this.#components;
+    const { clock, identity, parent, port, logger } = this.#components;
     if (this.#lacksSecrets()) {
       const secrets = await this.#askVoters('/v1/replicas/secrets', undefined, sealedSchema);
       await identity.takeSecrets(secrets);
       await parent.start();
       logger.info({}, 'this replica holds the authority now: it signs for members');
+      await identity.renew(clock.nowMs()); // for a certificate that does not expire
+      port.server.replaceIdentity(identity.replica);
     }
     if (this.#hasNeedlessSecrets() && (await this.#doesAnotherVoterHoldSecrets())) {
       await identity.dropSecrets();
