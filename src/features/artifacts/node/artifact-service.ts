@@ -4,7 +4,6 @@
  *
  *  Z4. An acknowledged artifact is on the disks of a majority of the voters.
  */
-import { createHash } from 'node:crypto';
 import { download } from '../../../adapters/tls/download.ts';
 import type { BlobService } from '../../../api/context.ts';
 import { Condition } from '../../../async/condition.ts';
@@ -27,6 +26,7 @@ import { quorumOf } from '../../../core/raft/membership.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
+import { BlobOffer, BlobOffers } from '../../../server/blob-offers.ts';
 import { type ChildDialer, dialChild } from '../../../server/orchestrator/dial-child.ts';
 import type { ParentConnection } from '../../../server/orchestrator/parent-connection.ts';
 import type { ReplicaEvents } from '../../../server/orchestrator/replica-events.ts';
@@ -38,7 +38,6 @@ import { namedBlobs, usedBlobs } from '../core/used-blobs.ts';
 import { ArtifactFiles, childBlobPath } from './artifact-files.ts';
 import type { ArtifactPlacer } from './artifact-loader.ts';
 import type { BlobSource } from './blob-cache.ts';
-import { readChildBlob } from './child-blob.ts';
 import { ChildReads } from './child-reads.ts';
 import { COPIES_TIMEOUT_MS, copyBlobs } from './copy-blobs.ts';
 
@@ -56,13 +55,6 @@ export interface ArtifactServiceComponents extends ChildDialer {
   readonly parent: Pick<ParentConnection, 'download' | 'request' | 'url'>;
 }
 
-interface BlobOffer {
-  readonly child: string;
-  readonly sha256: string;
-  /** Whether the child has sent all bytes, and they have this hash. */
-  isProven: boolean;
-}
-
 export class ArtifactService implements Subsystem, BlobService {
   readonly childReads: ChildReads;
   readonly #components: ArtifactServiceComponents;
@@ -70,9 +62,7 @@ export class ArtifactService implements Subsystem, BlobService {
   readonly #id: string;
   readonly #files: ArtifactFiles;
   readonly #outputs: OutputFetcher;
-  /** Blobs that children have for objects which their instances set. */
-  readonly #offers = new Set<BlobOffer>();
-  readonly #dial = (child: string) => dialChild(this.#components, child);
+  readonly #offers: BlobOffers;
   /** What the node in this process uses. */
   #usedHere: () => Iterable<BlobReference> = () => [];
   /** The artifacts that this replica holds, by `keyOf`. */
@@ -88,7 +78,16 @@ export class ArtifactService implements Subsystem, BlobService {
     const { clock, core, events } = components;
     this.#components = components;
     this.#id = id;
-    this.#outputs = new OutputFetcher({ ...components, dial: this.#dial, artifacts: this });
+    this.#offers = new BlobOffers({
+      clock,
+      dial: (child) => dialChild(components, child),
+      obtain: (blob) => this.obtain(blob),
+      // The node of a replica has all blobs anyway.
+      mayRead: async (child, sha256) =>
+        components.group.membership.some(({ name }) => name === child) ||
+        (await this.childReads.mayRead(child, sha256)),
+    });
+    this.#outputs = new OutputFetcher({ ...components, offers: this.#offers, artifacts: this });
     // A child can report before `start`, and does not repeat it.
     events.on('outputsReported', (child, report) => void this.#outputs.fetch(child, report));
     const used = () => [...usedBlobs(core.state), ...this.#usedHere()];
@@ -169,32 +168,8 @@ export class ArtifactService implements Subsystem, BlobService {
   }
 
   async obtainFrom(child: string, blob: BlobReference): Promise<void> {
-    const offer: BlobOffer = { child, sha256: blob.sha256, isProven: false };
-    this.#offers.add(offer);
-    try {
-      await this.obtain(blob);
-    } finally {
-      this.#offers.delete(offer);
-    }
-    // The blob may have come from elsewhere. By naming any hash, the child could then read it as
-    // its own object (CA1). The node of a replica has all blobs anyway.
-    const isReplica = this.#components.group.membership.some(({ name }) => name === child);
-    if (offer.isProven || isReplica || (await this.childReads.mayRead(child, blob.sha256))) return;
-    let bytes = 0;
-    for await (const chunk of await this.#readOffer(offer, blob, 0)) {
-      bytes += chunk.length;
-      if (bytes > blob.bytes) break;
-    }
-    if (!offer.isProven) throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
-  }
-
-  async #readOffer(
-    offer: BlobOffer,
-    blob: BlobReference,
-    from: number,
-  ): Promise<AsyncIterable<Uint8Array>> {
-    const components = { clock: this.#components.clock, dial: this.#dial };
-    return proving(offer, await readChildBlob(components, offer.child, blob, from));
+    if (!(await this.#offers.accept(new BlobOffer(child, blob))))
+      throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
   }
 
   objectUsesOf(child: string, id: string): ProgramObjects {
@@ -250,11 +225,7 @@ export class ArtifactService implements Subsystem, BlobService {
         return download({ url: group.dialUrl(replica), path, trust });
       },
     }));
-    const offers = [...this.#offers].filter(({ sha256 }) => sha256 === wanted.sha256);
-    const children: BlobSource[] = offers.map((offer) => ({
-      read: (blob, from) => this.#readOffer(offer, blob, from),
-    }));
-    const sources = [...this.#outputs.sourcesOf(wanted), ...children, ...others];
+    const sources = [...this.#offers.sourcesOf(wanted), ...others];
     if (parent.url !== null)
       sources.push({ read: (blob, from) => parent.download(childBlobPath(blob, from)) });
     return sources;
@@ -290,17 +261,4 @@ export class ArtifactService implements Subsystem, BlobService {
     logger.warn({ problem: String(problem) }, 'artifacts are missing here; trying again');
     this.#checkAfter(RETRY_MS);
   }
-}
-
-/** Passes the chunks on, and notes in the offer whether they were the whole blob. */
-async function* proving(
-  offer: BlobOffer,
-  chunks: AsyncIterable<Uint8Array>,
-): AsyncGenerator<Uint8Array> {
-  const hash = createHash('sha256');
-  for await (const chunk of chunks) {
-    hash.update(chunk);
-    yield chunk;
-  }
-  offer.isProven ||= hash.digest('hex') === offer.sha256;
 }

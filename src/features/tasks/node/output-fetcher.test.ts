@@ -10,6 +10,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { FileBlob } from '../../../core/model/spec/artifact.ts';
 import { silentLogger } from '../../../ports/logger.ts';
+import { BlobOffers } from '../../../server/blob-offers.ts';
 import { BlobCache, type BlobSource } from '../../artifacts/node/blob-cache.ts';
 import { TaskChanges } from '../core/changes.ts';
 import { taskSpecSchema, workOf } from '../core/task.ts';
@@ -55,18 +56,24 @@ function rig(others: readonly BlobSource[] = [], diskReserveBytes = 0) {
   const cache = new BlobCache(
     {
       ...{ clock, store, used: () => [] },
-      sources: (blob) => [...fetcher.sourcesOf(blob), ...others],
+      sources: (blob) => [...offers.sourcesOf(blob), ...others],
     },
     space,
   );
   const recorded = new Map<string, (report: TaskReport) => void>();
-  const fetcher: OutputFetcher = new OutputFetcher({
+  const offers: BlobOffers = new BlobOffers({
     clock,
+    obtain: (blob) => cache.obtain(blob),
+    mayRead: async (name) => name === 'reader',
     dial: async (name) => {
       const server = children.get(name);
       if (server) return connect((server.address() as AddressInfo).port);
       throw new CodedError('unavailable', `${name} did not answer`);
     },
+  });
+  const fetcher = new OutputFetcher({
+    clock,
+    offers,
     core: { state: { tasks: queue } },
     driver: { outputsFetched: (_, report) => recorded.get(report.id)?.(report) },
     logger: {
@@ -77,7 +84,7 @@ function rig(others: readonly BlobSource[] = [], diskReserveBytes = 0) {
         setImmediate(() => clock.advance(2_000)); // the next attempt
       },
     },
-    artifacts: { obtain: (blob) => cache.obtain(blob), copyToMajority: async () => null },
+    artifacts: { copyToMajority: async () => null },
   });
   /** The child reports this result of the run. Resolves to what is recorded. */
   return (name: string, run: string, result: Partial<TaskReport>): Promise<TaskReport> => {
@@ -120,6 +127,7 @@ test('a transfer that breaks continues from there on', async () => {
   });
   expect(await rig()('n1', 'a', { outputs })).toMatchObject({ outcome: 'succeeded', outputs });
   expect(asked.length).toBeGreaterThan(2);
+  expect(asked.at(-1)).toBeGreaterThan(0);
   expect(problems).not.toContain('defect');
 });
 
@@ -168,12 +176,23 @@ test('only the nodes whose files are lost have failed', async () => {
   ]);
 });
 
-test('two tasks with the same file need only one child that has it', async () => {
+test('a child that has lost a file does not fail another task with the same file', async () => {
   await child('n1', lost);
   await child('n2', send);
   const fetch = rig([noBlob]);
   const reports = await Promise.all([fetch('n1', 'a', { outputs }), fetch('n2', 'b', { outputs })]);
-  expect(reports.map(({ outcome }) => outcome)).toEqual(['succeeded', 'succeeded']);
+  expect(reports.map(({ outcome }) => outcome)).toEqual(['failed', 'succeeded']);
+});
+
+test('CA2: a stored blob becomes an output only if the child sends it, or may read it', async () => {
+  for (const name of ['n1', 'n2']) await child(name, send);
+  for (const name of ['thief', 'reader']) await child(name, lost);
+  await child('forger', (response) => response.writeHead(200).end('y'.repeat(TEXT.length)));
+  const fetch = rig();
+  const accepted = [];
+  for (const name of ['n1', 'n2', 'reader', 'thief', 'forger'])
+    if ((await fetch(name, name, { outputs })).outputs) accepted.push(name);
+  expect(accepted).toEqual(['n1', 'n2', 'reader']);
 });
 
 test('a full disk fails the task after five minutes', async () => {

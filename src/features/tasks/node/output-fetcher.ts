@@ -9,21 +9,22 @@ import type { RequestRefusal } from '../../../core/model/requests.ts';
 import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
-import type { BlobSource } from '../../artifacts/node/blob-cache.ts';
-import { type ChildBlobComponents, readChildBlob } from '../../artifacts/node/child-blob.ts';
+import { BlobOffer, type BlobOffers } from '../../../server/blob-offers.ts';
 import { countsReport } from '../core/steps.ts';
 import { filesOf } from '../core/store-outputs.ts';
 import type { TaskReport } from '../core/task-messages.ts';
 import type { TaskQueue } from '../core/task-queue.ts';
 
-export interface OutputFetcherComponents extends ChildBlobComponents {
+export interface OutputFetcherComponents {
+  readonly clock: Clock;
+  readonly offers: Pick<BlobOffers, 'accept'>;
   readonly logger: Logger;
   readonly core: { readonly state: { readonly tasks: TaskQueue } };
   readonly driver: Pick<OrchestratorDriver, 'outputsFetched'>;
   /** Where the files go. */
   readonly artifacts: {
-    obtain(blob: BlobReference): Promise<void>;
     copyToMajority(name: string, blobs: readonly BlobReference[]): Promise<RequestRefusal | null>;
   };
 }
@@ -32,7 +33,7 @@ export interface OutputFetcherComponents extends ChildBlobComponents {
 interface OutputFetch {
   readonly child: string;
   readonly report: TaskReport;
-  readonly hashes: ReadonlySet<string>;
+  readonly offers: readonly BlobOffer[];
   /** The hashes of files that the child does not have any more, as it says. */
   readonly lost: Set<string>;
 }
@@ -41,8 +42,6 @@ const RETRY_MS = 2_000;
 /** These may pass, but a task does not wait for that for ever. A lost connection comes back. */
 const LASTING: readonly ErrorCode[] = ['artifact_damaged', 'disk_full', 'internal'];
 const LASTING_MAX_MS = 5 * 60_000;
-/** What a child answers that does not have a file. */
-const MISSING: readonly ErrorCode[] = ['artifact_missing', 'not_found'];
 
 export class OutputFetcher {
   readonly #components: OutputFetcherComponents;
@@ -58,8 +57,10 @@ export class OutputFetcher {
   /** Ignores a report that is being fetched already. */
   async fetch(child: string, report: TaskReport): Promise<void> {
     if (this.#fetches.has(report.id)) return;
-    const hashes = new Set(filesOf(report).map(({ sha256 }) => sha256));
-    const fetch = { child, report, hashes, lost: new Set<string>() };
+    // The nodes of a cluster often report the same file.
+    const files = new Map(filesOf(report).map((file) => [`${file.sha256} ${file.bytes}`, file]));
+    const offers = [...files.values()].map((file) => new BlobOffer(child, blobOf(file)));
+    const fetch = { child, report, offers, lost: new Set<string>() };
     this.#fetches.set(report.id, fetch);
     try {
       const stored = await this.#store(fetch);
@@ -71,13 +72,6 @@ export class OutputFetcher {
     }
   }
 
-  /** The children from which this file is being fetched. Several tasks can have the same file. */
-  sourcesOf({ sha256 }: BlobReference): readonly BlobSource[] {
-    return [...this.#fetches.values()]
-      .filter(({ hashes }) => hashes.has(sha256))
-      .map((fetch) => ({ read: (blob, from) => this.#read(fetch, blob, from) }));
-  }
-
   stop(): void {
     this.#isStopped = true;
     this.#stop.notifyAll();
@@ -87,6 +81,7 @@ export class OutputFetcher {
   async #store(fetch: OutputFetch): Promise<TaskReport | null> {
     const { clock, core, logger } = this.#components;
     const { child, lost, report } = fetch;
+    const hashes = new Set(fetch.offers.map(({ blob }) => blob.sha256));
     let lastingSinceMs: number | null = null;
     while (!this.#isStopped && countsReport(core.state.tasks, child, report)) {
       const problem = await this.#tryToStore(fetch);
@@ -97,7 +92,7 @@ export class OutputFetcher {
       const { code, message } = problem;
       lastingSinceMs = LASTING.includes(code) ? (lastingSinceMs ?? clock.elapsedMs()) : null;
       if (lastingSinceMs !== null && clock.elapsedMs() - lastingSinceMs >= LASTING_MAX_MS)
-        return failedWithout(fetch.hashes, report, `its output files are not stored: ${message}`);
+        return failedWithout(hashes, report, `its output files are not stored: ${message}`);
       logger.warn({ code, problem: message, attempt: report.id }, 'no output files yet');
       await this.#stop.wait(clock, RETRY_MS);
     }
@@ -105,18 +100,14 @@ export class OutputFetcher {
   }
 
   /** Null: a majority of the voters has all files that are not lost. */
-  async #tryToStore({ lost, report }: OutputFetch): Promise<CodedError | null> {
+  async #tryToStore({ lost, offers, report }: OutputFetch): Promise<CodedError | null> {
     const { artifacts, logger } = this.#components;
     const stored: BlobReference[] = [];
     lost.clear();
     try {
-      for (const blob of filesOf(report).map(blobOf)) {
-        const problem = await artifacts.obtain(blob).catch((error: unknown) => error);
-        if (problem === undefined) {
-          lost.delete(blob.sha256); // another replica had it
-          stored.push(blob);
-        } else if (!lost.has(blob.sha256)) throw problem;
-      }
+      for (const offer of offers)
+        if (await this.#components.offers.accept(offer)) stored.push(offer.blob);
+        else lost.add(offer.blob.sha256);
       if (stored.length === 0) return null;
       const refusal = await artifacts.copyToMajority(report.id, stored);
       return refusal && new CodedError(refusal.code, refusal.what, refusal.details);
@@ -124,20 +115,6 @@ export class OutputFetcher {
       if (error instanceof CodedError) return error;
       logDefect(logger, error, `the output files of ${report.id}`);
       return new CodedError('internal', String(error), [], error);
-    }
-  }
-
-  async #read(
-    { child, lost }: OutputFetch,
-    blob: BlobReference,
-    from: number,
-  ): Promise<AsyncIterable<Uint8Array>> {
-    try {
-      return await readChildBlob(this.#components, child, blob, from);
-    } catch (error) {
-      if (!(error instanceof CodedError) || !MISSING.includes(error.code)) throw error;
-      lost.add(blob.sha256);
-      throw new CodedError('artifact_missing', `${child} has no blob ${blob.sha256}`);
     }
   }
 }
