@@ -91,9 +91,9 @@ test('CA1: a child gets only the objects that its work names, or that are shared
 }, 240_000);
 
 test("U8: a site's own service reaches a service of the root only while it is shared", async () => {
-  const server = `require('net').createServer((s) => s.on('error', () => {}).end('rows')).listen(process.env.PORT)`;
+  const server = `require('net').createServer((s) => s.on('error', () => {}).write('rows\\n')).listen(process.env.PORT)`;
   const client = `setInterval(() => require('net').connect(process.env.DB_PORT, process.env.DB_HOST)
-    .on('error', () => {}).on('close', () => console.log()).pipe(process.stdout, { end: false }), 500)`;
+    .on('error', () => {}).on('close', function () { console.log(this.bytesRead ? 'closed after rows' : '') }).pipe(process.stdout, { end: false }), 500)`;
   const program = (script: string) => ({
     command: [process.execPath, '--no-warnings', '-e', script],
     resources: { cpu: 0.1, memory: '128Mi' },
@@ -118,6 +118,9 @@ test("U8: a site's own service reaches a service of the root only while it is sh
   expect(await output()).not.toContain('rows');
   await site.apply('root', 'db', { ...db, sharedWith: ['sites'] });
   await site.until('it connects', async () => (await output()).includes('rows'), BOUND_MS);
+  expect(await output()).not.toContain('closed after rows');
   await site.apply('root', 'db', db);
   await untilRefused();
+  const areClosed = async () => (await output()).includes('closed after rows');
+  await site.until('U9: its open connections are closed', areClosed, BOUND_MS);
 }, 240_000);

@@ -28,6 +28,7 @@ test.each([
     instances: {
       isMeasured: () => false,
       instancesHere: () => [],
+      isSharedWith: () => false,
       endpointOf: () => undefined,
       useOf: () => undefined,
       certificateFor: () => null,

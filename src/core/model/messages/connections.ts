@@ -17,6 +17,8 @@ export const TARGET = 'tendril-target';
 export const SCOPE = 'tendril-scope';
 /** The fingerprint of the key of the node at the other end. */
 export const KEY = 'tendril-key';
+/** From an orchestrator to a node: the entry of `sharedWith` that allows this session (U9). */
+export const SHARED_WITH = 'tendril-shared-with';
 /** In a request, asks for a direct way. In the answer: the URL where the node accepts others. */
 export const PEER = 'tendril-peer';
 /** Admits the other node there. */

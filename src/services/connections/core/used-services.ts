@@ -91,6 +91,13 @@ function isWithheld({ instance }: ServiceUse, { generation, specs }: ServiceReco
   return instance === undefined && !isSharedWithSites(specs.get(generation));
 }
 
+/** The entry of `sharedWith` that lets this use reach the instance. Undefined: it needs none. */
+export function sharingNeeded(use: ServiceUse, target: InstanceRecord): string | undefined {
+  if (use.instance === undefined) return target.child === use.child ? undefined : SITES;
+  const user = namespaceOfId(use.instance);
+  return user === namespaceOf(use.service) ? undefined : user;
+}
+
 function reachableInstances(
   context: ViewContext,
   use: ServiceUse,

@@ -148,6 +148,7 @@ function connectedInstances(
           ? one.id
           : [],
       ),
+    isSharedWith: (id, entry) => specsOf(id).some(({ sharedWith }) => sharedWith?.includes(entry)),
     isMeasured: (id) => specsOf(id).some(({ selfOrganising }) => selfOrganising),
     certificateFor: (id, host) => {
       const [assignment] = agent().assignmentsOf(id);

@@ -6,13 +6,14 @@ import { duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Certificates } from '../../../../test/rig/certificates.ts';
+import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { join } from '../../../adapters/streams/join.ts';
 import { listenToPeers } from '../../../adapters/streams/listeners.ts';
 import { type StreamRequest, serveTunnel, Tunnel } from '../../../adapters/streams/tunnel.ts';
 import { systemClock as clock } from '../../../adapters/system-clock/clock.ts';
 import type { ChildIdentity } from '../../../adapters/tls/dial.ts';
 import { keyFingerprint } from '../../../adapters/tls/fingerprint.ts';
-import { INSTANCE, KEY, TARGET } from '../../../core/model/messages/connections.ts';
+import { INSTANCE, KEY, SHARED_WITH, TARGET } from '../../../core/model/messages/connections.ts';
 import { NodeConnections } from './node-connections.ts';
 
 const makeNode = async (name: string) => (await Certificates.make()).childIdentity(name);
@@ -20,6 +21,11 @@ const fingerprint = ({ keyPem }: ChildIdentity) => keyFingerprint(keyPem);
 
 /** The instance that the orchestrator knows as `db-1`, and its node has under this id. */
 let copy: string;
+/** The entry of `sharedWith` that the orchestrator names, and whether `db` has it. */
+let sharedWith: string | undefined;
+let isShared: boolean;
+let keepsOpen: boolean;
+let dbClock: VirtualClock;
 let shops: NodeConnections;
 let dbs: NodeConnections;
 let cutOrchestrator: () => void;
@@ -27,8 +33,12 @@ let close: () => void;
 
 beforeEach(async () => {
   copy = 'copy-1';
+  keepsOpen = false;
+  [sharedWith, isShared, dbClock] = [undefined, true, new VirtualClock()];
   const [shopNode, dbNode] = await Promise.all([makeNode('n1'), makeNode('n2')]);
-  const program = createServer((socket) => socket.end('hello')).listen(0, '127.0.0.1');
+  const program = createServer({ allowHalfOpen: true }, (socket) =>
+    socket.on('error', () => undefined)[keepsOpen ? 'write' : 'end']('hello'),
+  ).listen(0, '127.0.0.1');
   await once(program, 'listening');
   const { address, port } = program.address() as AddressInfo;
   const none = {
@@ -36,12 +46,13 @@ beforeEach(async () => {
     useOf: () => undefined,
     isMeasured: () => true,
     instancesHere: () => [],
+    isSharedWith: () => isShared,
   };
   const peers = await listenToPeers(0, (socket) => dbs.servePeer(socket));
   const endpoint = { name: 'sql', address, port };
   dbs = new NodeConnections({
     address: () => '10.0.2.1',
-    clock,
+    clock: dbClock,
     identity: () => dbNode,
     instances: { ...none, endpointOf: (id) => (id === copy ? endpoint : undefined) },
     openTunnel: () => Promise.reject(new Error('it uses no service')),
@@ -55,7 +66,7 @@ beforeEach(async () => {
   const tunnelToDbs = await Tunnel.request(toDbs, 'n2');
   const [toOrchestrator, ofShops] = duplexPair();
   const passOn = async (request: StreamRequest) => {
-    const relayed = { [INSTANCE]: copy, [KEY]: fingerprint(shopNode) };
+    const relayed = { [INSTANCE]: copy, [KEY]: fingerprint(shopNode), [SHARED_WITH]: sharedWith };
     const { stream } = await tunnelToDbs.open(relayed);
     join(request.accept({ [KEY]: fingerprint(dbNode) }), stream);
   };
@@ -107,3 +118,29 @@ test('the node of an instance counts users at their origin, with the whole way',
   expect(node?.latencyMs).toBeGreaterThan(0);
   expect(user?.latencyMs).toBeGreaterThan(80);
 });
+
+test.each([
+  ['sites', true],
+  ['blog', false],
+])(
+  'U9: a direct session of %s gets no connection after the sharing ends',
+  async (entry, isCut) => {
+    // The node has not got the spec with the sharing yet.
+    [sharedWith, isShared] = [entry, false];
+    expect(await answer()).toBe('hello');
+    await vi.waitUntil(() => shops.views()[0]?.way === 'direct');
+    cutOrchestrator();
+    [isShared, keepsOpen] = [true, true];
+    const open = await shops.connect('shop-2', 'db', 'tcp');
+    await once(
+      open.on('error', () => undefined),
+      'data',
+    );
+    isShared = false;
+    dbClock.advance(5_000);
+    if (isCut) await vi.waitUntil(() => open.destroyed);
+    else await expect(shops.connect('shop-2', 'db', 'tcp')).rejects.toThrow();
+    expect(open.destroyed).toBe(isCut);
+  },
+  30_000,
+);

@@ -29,6 +29,7 @@ import {
   PEER,
   PORT,
   PROTOCOL,
+  SHARED_WITH,
   type TargetPort,
   TICKET,
 } from '../../../core/model/messages/connections.ts';
@@ -38,6 +39,7 @@ import type { HostCertificate } from '../../../core/model/spec/secrets.ts';
 import type { PortProtocol, ServiceSpec } from '../../../core/model/spec/service.ts';
 import { DEBUG_HEADER } from '../../../features/debug/core/schema.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { SessionGrant } from '../../../server/session-grant.ts';
 import { RemoteUsers } from '../core/remote-users.ts';
 import { ServiceConnections } from './service-connections.ts';
 
@@ -52,6 +54,8 @@ export interface ConnectedInstances {
   instancesHere(instance: string, service: string): readonly string[];
   /** Whether its users are measured, because its service organises itself. */
   isMeasured(instance: string): boolean;
+  /** Whether the `sharedWith` of the instance has this entry. */
+  isSharedWith(instance: string, entry: string): boolean;
   /** How it uses the service. */
   useOf(instance: string, service: string): ServiceSpec['uses'][number] | undefined;
   /** With which this node ends TLS for users of the host. Null: the program does. */
@@ -81,8 +85,8 @@ export class NodeConnections {
   readonly #components: NodeConnectionsComponents;
   readonly #tunnel: KeptTunnel;
   readonly #used = new Map<string, Map<string, ServiceConnections>>();
-  /** The instance that another node may reach directly with a ticket. */
-  readonly #tickets = new Map<string, string>();
+  /** What another node may reach directly with a ticket. */
+  readonly #tickets = new Map<string, SessionGrant>();
   /** Connections that other nodes have dialled. */
   readonly #peers = new Set<Duplex>();
 
@@ -157,14 +161,17 @@ export class NodeConnections {
     secure.once('close', cancelTimer);
     this.#peers.add(secure);
     secure.once('close', () => this.#peers.delete(secure));
-    let instance: string | undefined;
+    let grant: SessionGrant | undefined;
     serveTunnel(secure, (request) => {
       cancelTimer();
       // Only the first stream needs the ticket, which may become invalid before this session ends.
-      instance ??= this.#tickets.get(String(request.headers[TICKET]));
-      if (instance === undefined) secure.destroy();
+      if (grant === undefined) {
+        grant = this.#tickets.get(String(request.headers[TICKET]));
+        grant?.guard(secure);
+      }
+      if (grant === undefined) secure.destroy();
       else if (request.headers[PEER] !== undefined) request.accept().end();
-      else this.#join(instance, request);
+      else this.#join(grant, request);
     });
   }
 
@@ -179,30 +186,38 @@ export class NodeConnections {
   #acceptSession(request: StreamRequest): void {
     const { identity } = this.#components;
     const instance = String(request.headers[INSTANCE]);
+    const entry = request.headers[SHARED_WITH]?.toString();
+    const grant = new SessionGrant(this.#components, instance, entry);
     secureAsServer(request.accept(), identity(), String(request.headers[KEY])).then(
       (secure) => {
+        grant.guard(secure);
         const ticket = randomBytes(16).toString('base64url');
         secure.once('close', () => this.#tickets.delete(ticket));
         serveTunnel(secure, (one) => {
-          if (one.headers[PEER] === undefined) this.#join(instance, one);
-          else this.#offerDirectWay(instance, ticket, one);
+          if (one.headers[PEER] === undefined) this.#join(grant, one);
+          else this.#offerDirectWay(grant, ticket, one);
         });
       },
       () => undefined, // it has closed the stream
     );
   }
 
-  #offerDirectWay(instance: string, ticket: string, request: StreamRequest): void {
+  #offerDirectWay(grant: SessionGrant, ticket: string, request: StreamRequest): void {
     const url = this.#components.peerUrl();
     if (url === null) {
       request.refuse(new CodedError('not_found', 'a port for other nodes'));
       return;
     }
-    this.#tickets.set(ticket, instance);
+    this.#tickets.set(ticket, grant);
     request.accept({ [PEER]: url, [TICKET]: ticket }).end();
   }
 
-  #join(instance: string, request: StreamRequest): void {
+  #join(grant: SessionGrant, request: StreamRequest): void {
+    const { instance } = grant;
+    if (!grant.isValid()) {
+      request.refuse(new CodedError('not_found', `${instance}, which is no longer shared`));
+      return;
+    }
     const { [PROTOCOL]: protocol, [PORT]: name } = request.headers;
     const port = { protocol, name } as TargetPort; // others than these find no endpoint
     this.#connectLocally(instance, port)

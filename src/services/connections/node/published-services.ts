@@ -127,6 +127,7 @@ export class PublishedServices implements Subsystem {
       instances: {
         isMeasured: () => false,
         instancesHere: () => [],
+        isSharedWith: () => false,
         endpointOf: () => undefined,
         certificateFor: () => null,
         useOf: () => undefined,

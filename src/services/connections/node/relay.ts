@@ -24,6 +24,7 @@ import {
   SCOPE,
   SERVICE,
   type ServiceTarget,
+  SHARED_WITH,
   TARGET,
 } from '../../../core/model/messages/connections.ts';
 import { MIGRATION } from '../../../core/model/messages/live-migration.ts';
@@ -45,6 +46,7 @@ import {
   readyForUsers,
   runsOnDemand,
   type ServiceUse,
+  sharingNeeded,
   standsFor,
   targetsFor,
   targetsOf,
@@ -290,7 +292,7 @@ export class Relay implements Subsystem {
     const instance = targets.some(({ id }) => id === target) && findInstance(state, target);
     if (!instance)
       throw new CodedError('not_found', `${target} among the instances of ${use.service}`);
-    return this.#connectTo(instance, key, target);
+    return this.#connectTo(instance, key, target, sharingNeeded(use, instance));
   }
 
   /** From the source of a live migration, towards its target (ADR 0038). */
@@ -322,7 +324,12 @@ export class Relay implements Subsystem {
     let failure: unknown = new CodedError('unavailable', `${target} has no ready instance`);
     for (const instance of copies)
       try {
-        return await this.#connectTo(instance, textOf(headers[KEY]), target);
+        return await this.#connectTo(
+          instance,
+          textOf(headers[KEY]),
+          target,
+          textOf(headers[SHARED_WITH]),
+        );
       } catch (error) {
         failure = error;
       }
@@ -330,8 +337,13 @@ export class Relay implements Subsystem {
   }
 
   /** `target`: as in `standsFor`. */
-  #connectTo(instance: InstanceRecord, key: string | undefined, target = instance.id) {
-    return this.#openAt(instance, { [KEY]: key, [TARGET]: target });
+  #connectTo(
+    instance: InstanceRecord,
+    key: string | undefined,
+    target = instance.id,
+    sharedWith?: string,
+  ) {
+    return this.#openAt(instance, { [KEY]: key, [TARGET]: target, [SHARED_WITH]: sharedWith });
   }
 
   async #openAt(

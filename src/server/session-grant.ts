@@ -1,0 +1,55 @@
+/**
+ * What another node may reach with a session (ADR 0053). The instance's own node enforces this,
+ * because a direct session does not pass an orchestrator, and the other node may be hostile.
+ *
+ *  U9. Once a node has learned that a sharing has ended, the sessions that relied on it get no new
+ *      connections. Those of sites are closed.
+ */
+import type { Duplex } from 'node:stream';
+import { SITES } from '../core/model/spec/sharing.ts';
+import type { Clock } from '../ports/clock.ts';
+
+const CHECK_INTERVAL_MS = 5_000;
+
+export interface SessionGrantComponents {
+  readonly clock: Clock;
+  readonly instances: { isSharedWith(instance: string, entry: string): boolean };
+}
+
+export class SessionGrant {
+  readonly instance: string;
+  readonly #components: SessionGrantComponents;
+  readonly #entry: string | undefined;
+  /** The orchestrator can allow a session before this node has the spec that shares the service. */
+  #wasShared: boolean;
+  #isRevoked = false;
+
+  /** `entry`: of `sharedWith`. Undefined: the session does not depend on sharing. */
+  constructor(components: SessionGrantComponents, instance: string, entry: string | undefined) {
+    this.#components = components;
+    this.instance = instance;
+    this.#entry = entry;
+    // Now, because the other node could delay its handshake until the sharing has ended.
+    this.#wasShared = entry !== undefined && components.instances.isSharedWith(instance, entry);
+  }
+
+  isValid(): boolean {
+    if (this.#entry === undefined) return true;
+    const isShared = this.#components.instances.isSharedWith(this.instance, this.#entry);
+    this.#isRevoked ||= this.#wasShared && !isShared;
+    this.#wasShared ||= isShared;
+    return !this.#isRevoked;
+  }
+
+  /** Watches the sharing for as long as this session is open. */
+  guard(session: Duplex): void {
+    if (this.#entry === undefined) return;
+    let cancelTimer = (): void => undefined;
+    const check = (): void => {
+      if (this.isValid()) cancelTimer = this.#components.clock.startTimer(CHECK_INTERVAL_MS, check);
+      else if (this.#entry === SITES) session.destroy();
+    };
+    session.once('close', () => cancelTimer());
+    if (!session.destroyed) check();
+  }
+}
