@@ -262,6 +262,8 @@ export interface VolumeSet {
   isUsed: boolean;
   /** The child has reported them, and no instance of this orchestrator has had them since. */
   isUnknown?: boolean | undefined;
+  /** With `isUnknown`: the report is implausible, so placement ignores them (R13). */
+  isUnconfirmed?: boolean | undefined;
 }
 
 /** The epoch and version of the last desired state from the parent. */

@@ -101,6 +101,34 @@ test('an unknown volume is listed, and the service of its name goes there', () =
   expect(problems(site)).toEqual(['n2 ok']);
 });
 
+/** n2 has been a member for more than an hour when it claims the volume of `db`. */
+function claimedLate(): TestOrchestrator {
+  const site = new TestOrchestrator();
+  for (const name of ['n1', 'n2']) site.node(name);
+  site.pass(3_700_000, 'n1', 'n2');
+  report(site, 'n2', data(X, 'present'));
+  expect(problems(site)).toEqual(['n2 unknown']);
+  return site;
+}
+
+test('R13: a late claim to a volume neither attracts nor stops its service', () => {
+  for (const placement of [{}, { node: 'n1' }]) {
+    const site = claimedLate();
+    site.request(db({ placement }));
+    expect(site.on('n1')).toEqual(['db-1']);
+  }
+});
+
+test('R13: a service that is placed at such a volume gets it, and stays with it', () => {
+  const site = claimedLate();
+  site.request(db({ placement: { node: 'n2' } }));
+  expect(problems(site)).toEqual(['n2 ok']);
+  site.obey('n2');
+  site.request(db());
+  site.obey('n1', 'n2');
+  expect(site.on('n2')).toEqual(['db-2']);
+});
+
 test('an unknown volume does not take a service away from the data that it has used', () => {
   const site = used();
   site.node('n2');

@@ -3,6 +3,8 @@
  *
  *  R12. No instance gets a new volume in the place of one that has been used, unless an operator
  *       has accepted the loss, deleted the volume or removed its child.
+ *  R13. A volume that a child was never assigned attracts a service only if the child reports it
+ *       when it joins, or in its first report after a restore.
  */
 
 import { isEqual } from '../../../core/base/equal.ts';
@@ -42,6 +44,9 @@ import {
   ownerOf,
   WAITS_FOR_VOLUMES,
 } from './volumes.ts';
+
+/** A machine that joins may bring data. It reports its volumes as soon as it has connected. */
+const AFTER_JOIN_MS = 3_600_000;
 
 /** For the assignment of the instance. Undefined: there are none. */
 export function knownVolumesOf(
@@ -95,6 +100,7 @@ export function recordVolumes(
 ): void {
   const member = state.children.get(child);
   if (!member) return;
+  const mayBringData = member.awaitsVolumeReport || atMs - member.record.joinedAtMs < AFTER_JOIN_MS;
   member.awaitsVolumeReport = undefined;
   const before = new Map(state.volumes.ids.of(child).map((one) => [one.id, one.state]));
   const records = recordsAfter(state, child, reports);
@@ -107,7 +113,17 @@ export function recordVolumes(
     if (record.state === 'present' && wasMissing) changes.event(subject, `is back on ${child}`);
     if (!isAdoptable(state, child, record)) continue;
     const [owner = '', name = ''] = record.name.split('/');
-    state.volumes.adopt({ owner, child, name, atMs });
+    const isUnconfirmed = !mayBringData && !wasAssigned(state, owner, child);
+    state.volumes.adopt({ owner, child, name, atMs, isUnconfirmed });
+    if (isUnconfirmed) {
+      const advice = 'if the data is real, place the service there';
+      changes.event(
+        subject,
+        `found on ${child}, which never ran its service; ${advice}`,
+        'warning',
+      );
+      continue;
+    }
     const isInUse = name === IMAGE_VOLUMES && claimImageVolumes(state, owner, child, changes, atMs);
     if (record.state !== 'missing' && !isInUse) changes.event(subject, `found on ${child}`);
   }
@@ -122,6 +138,13 @@ export function recordVolumes(
     if (set.names.length === 0) state.volumes.remove(set);
   }
   changes.capacityFreed = true; // instances may have waited for this report
+}
+
+function wasAssigned(state: OrchestratorState, owner: string, child: string): boolean {
+  return (
+    state.volumes.confirmedOf(owner).some((set) => set.child === child) ||
+    state.instancesOn(child).some((instance) => ownerOf(state, instance) === owner)
+  );
 }
 
 /**

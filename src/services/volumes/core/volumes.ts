@@ -31,7 +31,7 @@ import { VolumeIdTable } from './volume-id-table.ts';
 
 const FOLDERS_MAX = limits.mounts * limits.variants;
 
-interface ReportedVolume extends Pick<VolumeSet, 'child' | 'owner'> {
+interface ReportedVolume extends Pick<VolumeSet, 'child' | 'isUnconfirmed' | 'owner'> {
   readonly name: string;
   readonly atMs: number;
 }
@@ -52,6 +52,11 @@ export class VolumeTable {
 
   of(owner: string): readonly VolumeSet[] {
     return this.#sets.get(owner) ?? [];
+  }
+
+  /** The sets that decide where the owner's instances run (R13). */
+  confirmedOf(owner: string): readonly VolumeSet[] {
+    return this.of(owner).filter(({ isUnconfirmed }) => !isUnconfirmed);
   }
 
   /** The last of its sets at this child. */
@@ -76,12 +81,12 @@ export class VolumeTable {
   }
 
   /** Adds a volume that a child has reported. Sets that instances have used take precedence. */
-  adopt({ atMs, child, name, owner }: ReportedVolume): void {
+  adopt({ atMs, child, isUnconfirmed, name, owner }: ReportedVolume): void {
     const sets = this.of(owner).filter((set) => set.child === child);
     for (const set of sets) set.names = [...new Set([...set.names, name])];
     if (sets.length > 0) return;
     const set = { owner, child, names: [name], createdAtMs: atMs, isUsed: true, isUnknown: true };
-    this.#sets.set(owner, [set, ...this.of(owner)]);
+    this.#sets.set(owner, [isUnconfirmed ? { ...set, isUnconfirmed } : set, ...this.of(owner)]);
     this.#size += 1;
   }
 
@@ -118,7 +123,9 @@ export function isStateful(state: OrchestratorState, service: string, spec: Serv
 function hasImageVolumes(state: OrchestratorState, key: string, spec: ServiceSpec): boolean {
   const service = state.volumes.size > 0 && keepsImageVolumes(spec) && state.services.get(key);
   if (!service) return false;
-  return state.volumes.of(ownerOfService(service)).some((set) => set.names.includes(IMAGE_VOLUMES));
+  return state.volumes
+    .confirmedOf(ownerOfService(service))
+    .some((set) => set.names.includes(IMAGE_VOLUMES));
 }
 
 /** The names of the volumes that instances of a service with this spec use. */
@@ -181,7 +188,7 @@ export function claimVolumes(
   const owner = ownerOf(state, instance);
   const sets = state.volumes.of(owner).filter((set) => set.child === child);
   for (const set of sets) set.names = [...new Set([...set.names, ...names])];
-  for (const set of sets) set.isUnknown = undefined;
+  for (const set of sets) [set.isUnknown, set.isUnconfirmed] = [undefined, undefined];
   const present = instancesOfOwner(state, instance).filter((one) => one.child === child);
   if (present.length > sets.length)
     state.volumes.put({ owner, child, names, createdAtMs: atMs, isUsed: false });
@@ -264,7 +271,7 @@ export function volumePlaces(
   asked: Pick<InstanceRecord, 'id' | 'service' | 'place'>,
   given: ReadonlyMap<string, GivenPlace> = new Map(),
 ): VolumePlaces {
-  const sets = state.volumes.of(ownerOf(state, asked));
+  const sets = state.volumes.confirmedOf(ownerOf(state, asked));
   const others = otherUsers(state, asked, given);
   const staying = others.filter(({ isLeaving }) => !isLeaving);
   const waiting = waitingSets(sets, staying);
