@@ -281,6 +281,13 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       expect(await run(requestOf('a-2', { capabilities }), command)).toBe('made');
     });
 
+    it('opens raw sockets only with the capability NET_RAW', async () => {
+      const command = 'arping -c 1 -w 1 -I lo 127.0.0.1 2>&1 | grep -c "not permitted"; true';
+      expect(await run(requestOf('a-1', {}), command)).toBe('1');
+      const capabilities = { add: ['NET_RAW'] };
+      expect(await run(requestOf('a-2', { capabilities }), command)).toBe('0');
+    });
+
     it('has folders in memory, with a limit, for any user', async () => {
       const fields = { user: '1000', tmpfs: [{ path: '/new', size: '1Mi' }] };
       const fill = 'head -c 2000000 /dev/zero > /new/a 2>/dev/null; wc -c < /new/a';

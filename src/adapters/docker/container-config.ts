@@ -249,12 +249,16 @@ function hostAccessOf({ capabilities, hostNetwork, tmpfs }: ContainerSpec): obje
 
 /**
  * With MKNOD, a container could create a file for the node's disk in a volume, and a process could
- * open that file later. Podman drops it too.
+ * open that file later. With NET_RAW, it could forge the frames of its neighbours (ADR 0055).
  */
-function droppedCapabilities({ capabilities }: ContainerSpec): readonly string[] {
+function droppedCapabilities({ capabilities, hostNetwork }: ContainerSpec): readonly string[] {
   const { add = [], drop = [] } = capabilities ?? {};
-  const isNamed = [...add, ...drop].some((name) => /^(CAP_)?(ALL|MKNOD)$/.test(name));
-  return isNamed ? drop : [...drop, 'MKNOD'];
+  const has = (list: readonly string[], name: string) =>
+    list.some((one) => ['ALL', name].includes(one.replace(/^CAP_/, '')));
+  // Both need a permission, and such images expect raw sockets, for example for iptables or DHCP.
+  const managesNetwork = hostNetwork || has(add, 'NET_ADMIN');
+  const unsafe = managesNetwork ? ['MKNOD'] : ['MKNOD', 'NET_RAW'];
+  return [...drop, ...unsafe.filter((name) => !has([...add, ...drop], name))];
 }
 
 function wordsOf(env: Readonly<Record<string, string>>): string[] {
