@@ -13,10 +13,25 @@ export type Client = { readonly uid: number | null } | ContainerClient;
 
 export interface ContainerClient {
   readonly address: string | null;
+  /**
+   * Only while it starts: the network in which it will get an address, such as `172.17.0.0/16`. Its
+   * closed ports then accept no new direct connections at any address of this network.
+   */
+  readonly startsIn?: string | undefined;
   /** The address of this machine in the container's network. Only while the container runs. */
   readonly gateway?: string | undefined;
   /** Of its main process. Undefined: it does not run, or this program cannot see it. */
   readonly pid?: number | undefined;
+}
+
+/** The network of an engine's containers. */
+export interface ContainerBridge {
+  /** IPv4, such as `172.17.0.0/16`. */
+  readonly subnet: string;
+  /** The address of the engine's machine in it. */
+  readonly gateway: string;
+  /** Whether Docker says that it has firewall rules for it. */
+  readonly hasDockerRules: boolean;
 }
 
 export interface ServiceAddress {

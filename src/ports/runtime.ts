@@ -50,7 +50,7 @@ import type { SecretContents } from '../core/model/spec/secrets.ts';
 import type { PortSpec, RuntimeName } from '../core/model/spec/service.ts';
 import type { TerminalSize, TerminalSpec } from '../features/debug/core/schema.ts';
 import type { ClaimedDevices } from './devices.ts';
-import type { Client, ContainerClient } from './network-rules.ts';
+import type { Client, ContainerBridge, ContainerClient } from './network-rules.ts';
 import type { FileOwner, WrittenSecrets } from './secret-files.ts';
 import type { PlacedVolume } from './volume-folders.ts';
 
@@ -272,6 +272,8 @@ export interface Runtime {
   readFile(id: string, path: string): AsyncIterable<Uint8Array>;
   /** Where instances with a network of their own reach programs of this machine. */
   hostAddress?(): Promise<string>;
+  /** The network of such instances. Null: it has no IPv4 addresses. */
+  bridge?(): Promise<ContainerBridge | null>;
   /** For instances with an address of their own. Null: the instance does not run. */
   networkClient?(id: string): Promise<ContainerClient | null>;
   /** Releases the resources of this process. The instances continue. */

@@ -5,7 +5,7 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import type { EngineRig } from '../rig/docker.ts';
@@ -13,6 +13,25 @@ import type { EngineRig } from '../rig/docker.ts';
 const [OPEN, NODE, SERVICES] = [8001, 8002, 8003];
 const NOBODY = 'setpriv --reuid=65534 --clear-groups';
 const RESTORED = 'the firewall rules were missing or changed, and have been restored';
+
+/** Connects to the ports of an address about every 10 ms, and prints those that accept. */
+const SCANNER = `import socket, sys, time
+print('ready')
+while True:
+  for port in sys.argv[2:]:
+    try: socket.create_connection((sys.argv[1], int(port)), 0.01).close(); print(port)
+    except OSError: pass
+  time.sleep(0.01)`;
+
+/** Answers at three ports, one for each `reach`. */
+function serverSpec(image: string): object {
+  const reaches = { network: OPEN, node: NODE, services: SERVICES };
+  const servers = Object.values(reaches).map((port) => `nc -ll -p ${port} -e echo ${port} &`);
+  const ports = Object.entries(reaches).map(([reach, containerPort]) => {
+    return { name: reach, containerPort, reach };
+  });
+  return { image, command: ['sh', '-c', `${servers.join(' ')} wait`], ports };
+}
 
 async function sh(script: string): Promise<string> {
   return (await promisify(execFile)('sh', ['-ec', script])).stdout.trim();
@@ -80,12 +99,7 @@ export function closedPortsConformance(engine: () => EngineRig, image: string): 
       const env = { DOCKER_HOST: engine().dockerHost };
       machine = new Machine(await startDeployment({ rootWorks: true, env }), engine());
       neighbour = await addNeighbour();
-      const reaches = { network: OPEN, node: NODE, services: SERVICES };
-      const servers = Object.values(reaches).map((port) => `nc -ll -p ${port} -e echo ${port} &`);
-      const ports = Object.entries(reaches).map(([reach, containerPort]) => {
-        return { name: reach, containerPort, reach };
-      });
-      await machine.run('db', { image, command: ['sh', '-c', `${servers.join(' ')} wait`], ports });
+      await machine.run('db', serverSpec(image));
       const uses = [{ service: 'db', port: 'services' }];
       await machine.run('app', { image, command: ['sleep', '1000000'], uses });
     });
@@ -94,12 +108,12 @@ export function closedPortsConformance(engine: () => EngineRig, image: string): 
       await machine?.site.close();
     });
 
-    containerTests(() => machine, engine);
+    containerTests(() => machine, engine, image);
     machineTests(() => ({ machine, lan: `nsenter --net=/proc/${neighbour.pid}/ns/net` }));
   });
 }
 
-function containerTests(machine: () => Machine, engine: () => EngineRig): void {
+function containerTests(machine: () => Machine, engine: () => EngineRig, image: string): void {
   test.each([1, 0])('another container reaches only open ports; br_netfilter: %d', async (on) => {
     const setting = '/proc/sys/net/bridge/bridge-nf-call-iptables';
     await sh(`[ ! -e ${setting} ] || echo ${on} > ${setting}`);
@@ -108,6 +122,30 @@ function containerTests(machine: () => Machine, engine: () => EngineRig): void {
     expect(await reached(db.enter, db.address)).toEqual([OPEN, NODE, SERVICES]);
     const used = await engine().docker('exec', app.id, 'sh', '-c', 'sleep 1 | nc db 5432');
     expect(used).toBe(String(SERVICES));
+  });
+
+  test('a closed port is never open while its container starts', async () => {
+    const app = await machine().container('app');
+    const next = app.address.replace(/\d+$/, (last: string) => Number(last) + 1);
+    const [program = '', ...words] = app.enter.split(' ');
+    const scanner = spawn(program, [
+      ...words,
+      'python3',
+      '-uc',
+      SCANNER,
+      next,
+      `${OPEN}`,
+      `${SERVICES}`,
+    ]);
+    onTestFinished(() => void scanner.kill());
+    let answers = '';
+    scanner.stdout.on('data', (chunk) => {
+      answers += chunk;
+    });
+    await once(scanner.stdout, 'data');
+    await machine().run('late', serverSpec(image));
+    await machine().site.until('the open port answers', () => answers.includes(`${OPEN}`), 10_000);
+    expect(answers).not.toContain(`${SERVICES}`);
   });
 
   test('a container cannot pose as its node', async () => {

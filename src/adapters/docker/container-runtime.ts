@@ -18,7 +18,6 @@
  * volumes, are in image-volumes.ts and volume-filler.ts.
  */
 
-import { isIPv4 } from 'node:net';
 import { assert } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
@@ -52,6 +51,7 @@ import { ContainerCreator } from './container-creator.ts';
 import { DEVICE_GROUP } from './container-devices.ts';
 import { runs, startRefusal } from './container-exit.ts';
 import { ContainerFiles } from './container-files.ts';
+import { startBehindFirewall } from './container-firewall.ts';
 import { type ContainerInstance, ContainerInstances } from './container-instances.ts';
 import {
   clientOf,
@@ -214,20 +214,20 @@ export class ContainerRuntime implements Runtime {
       const config = containerConfig(this.#node, request, spec, info, folders);
       const create = () => this.#creator.create(id, containerName(this.#node, id), config, signal);
       const instance = known?.fingerprint === config.fingerprint ? known : await create();
-      await request.network?.admit(spec.hostNetwork ? { uid: null } : { address: null });
-      const endpoints = await this.#run(instance, spec.files, create);
-      // The engine gives the container its address when it starts.
-      const client = request.network && !spec.hostNetwork && (await this.networkClient(id));
-      const warning = client && (await request.network?.admit(client));
-      if (warning) request.onWarning?.(warning);
-      return endpoints;
+      return await startBehindFirewall(this, request, () =>
+        this.#run(instance, spec.files, create),
+      );
     });
   }
 
-  async hostAddress(): Promise<string> {
+  async bridge() {
     await this.#reachEngine();
-    const gateway = (await this.#engine.gateways()).find(isIPv4);
-    if (gateway !== undefined) return gateway;
+    return this.#engine.bridge();
+  }
+
+  async hostAddress(): Promise<string> {
+    const bridge = await this.bridge();
+    if (bridge !== null) return bridge.gateway;
     throw new CodedError(
       'node_unsuitable',
       'spec.uses: the network of the containers has no IPv4 address of this machine',

@@ -22,7 +22,7 @@ const ENV = { LC_ALL: 'C', PATH };
 /** Rules of each kind, to ask whether the kernel accepts them. */
 const SAMPLE: readonly InstanceRules[] = [
   { uid: 0 },
-  { address: '198.18.0.1', gateway: '198.18.0.3' },
+  { address: '198.18.0.1', gateway: '198.18.0.3', startsIn: '198.18.0.0/24' },
 ].map((client) => ({
   client,
   services: [{ address: '198.18.0.2', listener: { host: '127.0.0.1', port: 1 } }],

@@ -46,7 +46,11 @@ export interface Table {
 export function tableOf(family: Family, name: string, instances: readonly InstanceRules[]): Table {
   const rules = instances.flatMap(({ client, closed, services }) => [
     ...services.flatMap((service) => serviceRules(client, service)),
-    ...closed.flatMap((port) => [...closingRules(client, port), ...addressRules(client, port)]),
+    ...closed.flatMap((port) => [
+      ...closingRules(client, port),
+      ...startRules(client, port),
+      ...addressRules(client, port),
+    ]),
   ]);
   const chains = Object.entries(CHAINS[family]).map(([chain, type]) => {
     const own = rules.flatMap(([of, text]) => (of === chain ? text : []));
@@ -116,6 +120,23 @@ function closingRules(client: Client, { port, protocol, reach }: ClosedPort): Ru
   // Tendril runs as root. The commands of health checks run as the instance.
   const users = 'uid' in client && client.uid !== null ? `{ 0, ${client.uid} }` : '0';
   return [remote, ['guard_sent', `oifname "lo" ${packets} meta skuid != ${users} reject`]];
+}
+
+/**
+ * Until the container has rules of its own. They cover its neighbours too, so they drop instead of
+ * rejecting: TCP then tries again. Published ports and declared uses are not affected.
+ */
+function startRules(client: Client, { containerPort, protocol, reach }: ClosedPort): Rule[] {
+  if ('uid' in client || !client.startsIn || containerPort === undefined) return [];
+  const opening = protocol === 'tcp' ? ' tcp flags & (syn | ack) == syn' : '';
+  const toPort = `${protocol} dport ${containerPort}${opening}`;
+  const packets = `ip daddr ${client.startsIn} ${toPort}`;
+  const others: Rule[] = [
+    ['guard_bridged', `${packets} drop`],
+    ['guard_bridged', `ether type ip6 ${toPort} drop`],
+    ['guard_routed', `${packets} ct status & dnat == 0 drop`],
+  ];
+  return reach === 'node' ? others : [...others, ['guard_sent', `${packets} meta skuid != 0 drop`]];
 }
 
 /** The container accepts the address of this machine. These rules decide who may use that. */

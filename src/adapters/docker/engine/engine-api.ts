@@ -6,9 +6,11 @@
  * message, and an engine that does not answer becomes `unavailable`.
  */
 import type { IncomingMessage } from 'node:http';
+import { isIPv4 } from 'node:net';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { firstAddressOf } from '../../../core/base/networks.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { ContainerBridge } from '../../../ports/network-rules.ts';
 import { startRefusal } from '../container-exit.ts';
 import { type TarFile, tarOf } from '../tar.ts';
 import {
@@ -217,16 +219,18 @@ export class EngineApi {
   }
 
   /**
-   * The addresses of the engine's machine in the network of new containers. An engine that has made
-   * this network does not name them before its next start (moby issue 26799). They are the first
-   * ones of their subnets.
+   * The network of new containers; null if it has no IPv4 addresses. An engine that has made this
+   * network does not name its gateway before its next start (moby issue 26799). The gateway is the
+   * first address of the subnet.
    */
-  async gateways(): Promise<readonly string[]> {
+  async bridge(): Promise<ContainerBridge | null> {
     const reply = succeeded(await this.#call({ method: 'GET', path: '/networks/bridge' }));
-    const { IPAM } = parseReply(networkSchema, reply.text);
-    return (IPAM.Config ?? []).flatMap(
-      ({ Gateway, Subnet }) => Gateway || (firstAddressOf(Subnet) ?? []),
-    );
+    const { IPAM, Options } = parseReply(networkSchema, reply.text);
+    const hasDockerRules = Options?.['com.docker.network.bridge.enable_ip_masquerade'] === 'true';
+    const bridges = (IPAM.Config ?? []).map(({ Gateway, Subnet: subnet }) => {
+      return { subnet, gateway: Gateway || (firstAddressOf(subnet) ?? ''), hasDockerRules };
+    });
+    return bridges.find(({ gateway }) => isIPv4(gateway)) ?? null;
   }
 
   /** Includes containers that do not run. Without a label: all of them. */

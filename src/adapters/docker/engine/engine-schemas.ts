@@ -63,6 +63,7 @@ export const pathStatSchema = z.looseObject({ mode: z.int(), linkTarget: z._defa
 
 /** GET /networks/{name} */
 export const networkSchema = z.looseObject({
+  Options: z.nullish(z.record(z.string(), z.string())),
   IPAM: z.looseObject({
     Config: z._default(
       z.nullable(

@@ -205,6 +205,14 @@ it('closes the address of a container that started just before a crash, until it
   await vi.waitFor(() => expect(rules()[0]?.client).toEqual({ address: '172.17.0.2' }));
 });
 
+it('lifts the rules for a start that a crash has interrupted', async () => {
+  const machine = disk();
+  const { network } = await (await startNode(machine)).networks.open(ofDatabase, { sql: 80 });
+  await network?.admit({ address: null, startsIn: '172.17.0.0/16' });
+  const { rules } = await startNode(machine);
+  await vi.waitFor(() => expect(rules()[0]?.client).toEqual({ address: null }));
+});
+
 it('warns if the address of a container stays open', async () => {
   const { networks } = await startNode(disk());
   const { network } = await networks.open(ofDatabase, { sql: 80 });

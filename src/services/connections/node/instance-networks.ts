@@ -33,7 +33,11 @@ const DOCUMENT = 'network-rules.json';
 const rulesSchema = z.object({
   client: z.union([
     z.object({ uid: z.nullable(z.int()) }),
-    z.object({ address: z.nullable(z.string()), gateway: z.optional(z.string()) }),
+    z.object({
+      address: z.nullable(z.string()),
+      gateway: z.optional(z.string()),
+      startsIn: z.optional(z.string()),
+    }),
   ]),
   closed: z.array(
     z.object({
@@ -101,8 +105,8 @@ export class InstanceNetworks {
     if (!rules || 'uid' in rules.client) return;
     const client = await this.#components.containerClient(id);
     if (this.#isClosed || this.#instances.get(id) !== rules) return;
-    if (client === null) this.exited(id);
-    else await this.#admit(id, client, rules.closed);
+    if (client === null && !rules.client.startsIn) this.exited(id);
+    else await this.#admit(id, client ?? { address: null }, rules.closed);
   }
 
   /** The engine may give the address of the container to another one, whose ports are open. */
@@ -119,17 +123,17 @@ export class InstanceNetworks {
     client: Client,
     closed: readonly ClosedPort[],
   ): Promise<string | undefined> {
-    this.#instances.set(id, { client, closed });
     const inside = closed.flatMap(({ containerPort }) => containerPort ?? []);
     const isRunningContainer = 'address' in client && client.address !== null;
-    // All at once, because the ports of a running container are open until then.
-    const [problem] = await Promise.all([
+    const before = this.#instances.get(id);
+    // First, because the new rules of the node no longer cover a starting container.
+    const problem =
       isRunningContainer && inside.length > 0
-        ? this.#components.rules.closeInside(client, closed)
-        : null,
-      this.#save(),
-      this.#writeRules(),
-    ]);
+        ? await this.#components.rules.closeInside(client, closed)
+        : null;
+    if (this.#instances.get(id) !== before) return undefined; // removed or started again meanwhile
+    this.#instances.set(id, { client, closed });
+    await Promise.all([this.#save(), this.#writeRules()]);
     if (problem === null) return undefined;
     return `other containers can reach port ${inside.join(', ')} of this container: ${problem}`;
   }

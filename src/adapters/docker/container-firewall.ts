@@ -1,0 +1,30 @@
+/**
+ * Keeps the closed ports of a container closed while it starts (ADR 0055). The engine gives it an
+ * address and a network namespace only when its program already runs.
+ */
+import { hasOwnNetwork } from '../../core/model/spec/container.ts';
+import type { Runtime, StartRequest } from '../../ports/runtime.ts';
+
+export async function startBehindFirewall<Result>(
+  runtime: Required<Pick<Runtime, 'bridge' | 'networkClient'>>,
+  { assignment: { id, spec }, network, onWarning }: StartRequest,
+  start: () => Promise<Result>,
+): Promise<Result> {
+  if (!network || !hasOwnNetwork(spec)) {
+    await network?.admit({ uid: null });
+    return start();
+  }
+  const hasClosedPorts = spec.ports.some(({ reach }) => reach !== 'network');
+  const startsIn = hasClosedPorts ? (await runtime.bridge())?.subnet : undefined;
+  try {
+    await network.admit({ address: null, startsIn });
+    const result = await start();
+    const warning = await network.admit((await runtime.networkClient(id)) ?? { address: null });
+    if (warning) onWarning?.(warning);
+    return result;
+  } catch (error) {
+    // Otherwise these port numbers would stay blocked for the other containers.
+    await network.admit({ address: null }).catch(() => undefined);
+    throw error;
+  }
+}
