@@ -4,7 +4,7 @@ import { formatLabels, type ResourceKind } from '../core/kinds/kind.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { NodeUsageView } from '../core/model/messages/node-use.ts';
-import type { Summary } from '../core/model/messages/summary.ts';
+import { DOCKER_RULES_ADVICE, type Summary } from '../core/model/messages/summary.ts';
 import type { DeviceReport } from '../core/model/spec/devices.ts';
 import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/views/views.ts';
 import { connectionTable, openPortTable } from '../services/connections/cli/connection-table.ts';
@@ -254,6 +254,7 @@ function resourceFields(kind: ChildKind, summary: Summary): Field[] {
       'Disk',
       `${readableBytes(free.diskBytes)} free of ${readableBytes(total.diskBytes)}${isDiskFull ? fullDisk(kind) : ''}`,
     ],
+    ...optional('Firewall', summary.lacksDockerRules ? DOCKER_RULES_ADVICE : ''),
     ...optional(
       'Devices',
       Object.entries(total.devices ?? {})

@@ -90,7 +90,12 @@ async function addNeighbour(): Promise<ChildProcess> {
   return neighbour;
 }
 
-export function closedPortsConformance(engine: () => EngineRig, image: string): void {
+/** `moreTests`: they run last, when the firewall has been flushed. */
+export function closedPortsConformance(
+  engine: () => EngineRig,
+  image: string,
+  moreTests?: (site: () => Deployment) => void,
+): void {
   describe('closed ports', () => {
     let machine: Machine;
     let neighbour: ChildProcess;
@@ -110,6 +115,7 @@ export function closedPortsConformance(engine: () => EngineRig, image: string): 
 
     containerTests(() => machine, engine, image);
     machineTests(() => ({ machine, lan: `nsenter --net=/proc/${neighbour.pid}/ns/net` }));
+    moreTests?.(() => machine.site);
   });
 }
 
@@ -166,6 +172,15 @@ function machineTests(context: () => { machine: Machine; lan: string }): void {
   test('programs of the node reach the address of a container as its ports allow', async () => {
     const { address } = await context().machine.container('db');
     expect(await reached(NOBODY, address)).toEqual([OPEN, NODE]);
+  });
+
+  test('the node reports no missing rules of the engine while they are there', async () => {
+    const { site } = context().machine;
+    const before = await context().machine.restorations();
+    await sh(`nft delete table inet tendril-${site.root.uid}`);
+    const isRestored = async () => (await context().machine.restorations()) > before;
+    await site.until('the rules are back', isRestored, 10_000);
+    expect((await site.cli('get', 'nodes')).stdout).toMatch(/ready /);
   });
 
   // After the first of these, no rule of the engine protects the container.

@@ -1,11 +1,13 @@
 /** Network rules in nftables, the firewall of Linux. Each node has a table of its own. */
 import { execFile, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { promisify } from 'node:util';
 import { CodedError } from '../../core/model/errors.ts';
 import type {
   ClosedPort,
+  ContainerBridge,
   ContainerClient,
   FirewallListener,
   InstanceRules,
@@ -74,6 +76,17 @@ export class Nftables implements NetworkRules {
     return written !== null && expected !== null && expected === (await this.#list(written.tables));
   }
 
+  async lacksDockerRules({ gateway, hasDockerRules }: ContainerBridge): Promise<boolean> {
+    // A rootless or remote engine has its rules elsewhere.
+    if (!hasDockerRules || process.getuid?.() !== 0 || !(await isOwnAddress(gateway))) return false;
+    // Docker uses iptables on nftables, nftables itself, or the legacy iptables.
+    if (await isListed('nft', ['list', 'chain', 'ip', 'nat', 'DOCKER'])) return false;
+    if (await isListed('nft', ['list', 'table', 'ip', 'docker-bridges'])) return false;
+    const legacyTables = await readFile('/proc/net/ip_tables_names', 'utf8').catch(() => '');
+    if (!legacyTables.includes('nat')) return true;
+    return !(await isListed('iptables-legacy', ['-t', 'nat', '-S', 'DOCKER']));
+  }
+
   watch(listener: FirewallListener): () => void {
     // The signal ends the monitor if this program is killed.
     const monitor = spawn('setpriv', ['--pdeathsig', 'TERM', 'nft', 'monitor'], {
@@ -139,6 +152,17 @@ async function run(program: string, args: readonly string[], input = ''): Promis
   const running = promisify(execFile)(program, args, options);
   running.child.stdin?.on('error', () => undefined).end(input);
   return (await running).stdout;
+}
+
+/** False if the command says that the chain or table does not exist. Rejects on other failures. */
+async function isListed(program: string, args: readonly string[]): Promise<boolean> {
+  try {
+    await run(program, args);
+    return true;
+  } catch (error) {
+    if (/No such file or directory|No chain/.test(problemOf(error))) return false;
+    throw error;
+  }
 }
 
 /** An engine can be set up with the router of the LAN as gateway, whose frames must pass. */

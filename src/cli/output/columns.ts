@@ -178,7 +178,11 @@ const childName: readonly Column<ChildView>[] = [
   { head: 'NAME', cell: (view) => view.name },
   {
     head: 'STATE',
-    cell: (view) => toned(view.summary?.isDiskFull ? `${view.state}, disk full` : view.state),
+    cell: (view) => {
+      const { isDiskFull, lacksDockerRules } = view.summary ?? {};
+      const conditions = [isDiskFull && 'disk full', lacksDockerRules && 'containers cut off'];
+      return toned([view.state, ...conditions.filter(Boolean)].join(', '));
+    },
   },
 ];
 

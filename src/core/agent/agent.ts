@@ -197,6 +197,9 @@ export class Agent {
       case 'firewallRestored':
         this.#resources.firewallRestoredAtMs = nowMs;
         return;
+      case 'dockerRulesChecked':
+        this.#resources.lacksDockerRules = input.areMissing;
+        return;
       case 'diskChecked':
         this.#lifecycle.diskVerdict = input.verdict;
         return;

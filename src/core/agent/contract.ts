@@ -141,6 +141,7 @@ export type AgentInput =
   | { readonly type: 'diskMeasured'; readonly freeBytes: number }
   /** Another program had removed or changed the firewall rules of the node, and they are back. */
   | { readonly type: 'firewallRestored' }
+  | { readonly type: 'dockerRulesChecked'; readonly areMissing: boolean }
   /** Replaces the verdict before it. */
   | { readonly type: 'diskChecked'; readonly verdict: DiskVerdict }
   /** All devices of the node, with their users. */

@@ -50,6 +50,7 @@ export class NodeResources {
   taskRoom: ResourceVector = ZERO;
   taskTenants: readonly Tenant[] = [];
   firewallRestoredAtMs: number | undefined;
+  lacksDockerRules = false;
   // As measured, but only large changes are kept: each one is reported to the parent.
   #freeDiskBytes = Number.POSITIVE_INFINITY;
   #roundTripMs: number | undefined;
@@ -158,6 +159,7 @@ export class NodeResources {
       load: this.#load,
       roundTripMs: this.#roundTripMs,
       firewallRestoredAtMs: this.firewallRestoredAtMs,
+      lacksDockerRules: this.lacksDockerRules,
       isDiskFull: this.isDiskFull,
     });
     const previous = this.#summary;

@@ -44,6 +44,7 @@ export interface NodeCapacity {
   readonly labels: Readonly<Record<string, string>>;
   readonly position?: Position | undefined;
   readonly isDiskFull?: boolean;
+  readonly lacksDockerRules?: boolean;
   readonly firewallRestoredAtMs?: number | undefined;
   readonly devices?: readonly DeviceReport[];
 }
@@ -71,6 +72,7 @@ export function summaryOfNode(node: NodeCapacity): Summary {
     nodeNames: [node.name],
     namesComplete: true,
     ...(node.isDiskFull ? { isDiskFull: true } : {}),
+    ...(node.lacksDockerRules ? { lacksDockerRules: true } : {}),
     ...(node.firewallRestoredAtMs ? { firewallRestoredAtMs: node.firewallRestoredAtMs } : {}),
     ...(node.taskRoom && !fits(node.taskRoom, ZERO) ? { taskRoom: node.taskRoom } : {}),
   };
@@ -114,6 +116,7 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
     ...mergeNames(summaries),
     ...(summaries.some(({ isDiskFull }) => isDiskFull) ? { isDiskFull: true } : {}),
     ...(summaries.some(({ isIncomplete }) => isIncomplete) ? { isIncomplete: true } : {}),
+    ...(summaries.some((one) => one.lacksDockerRules) ? { lacksDockerRules: true } : {}),
     ...(firewallRestoredAtMs ? { firewallRestoredAtMs } : {}),
     ...(fits(taskRoom, ZERO) ? {} : { taskRoom }),
     ...(unavailable.length > 0 ? { unavailable: mergeUnavailable(unavailable) } : {}),

@@ -217,6 +217,13 @@ export class AgentDriver {
       ...{ ...services, clock, hostPorts, logger, rules, store },
       hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
       containerClient: async (id) => (await this.runtime('container').networkClient?.(id)) ?? null,
+      bridgeInUse: async () => {
+        const isUsed = this.core.assignments.some(
+          ({ id }) => this.core.runtimeOf(id) === 'container',
+        );
+        return (isUsed && (await this.runtime('container').bridge?.())) || null;
+      },
+      onDockerRules: (areMissing) => this.#handle({ type: 'dockerRulesChecked', areMissing }),
       onRestored: () => this.#handle({ type: 'firewallRestored' }),
     });
   }

@@ -40,6 +40,8 @@ const CHILDREN: Readonly<Record<ChildView['state'], HealthLevel>> = {
 
 export function childCondition({ state, summary }: ChildView): HealthCondition {
   if (state === 'ready' && summary?.isDiskFull) return { health: 'warning', label: 'disk full' };
+  if (state === 'ready' && summary?.lacksDockerRules)
+    return { health: 'warning', label: 'containers cut off' };
   return { health: CHILDREN[state], label: state };
 }
 

@@ -103,6 +103,8 @@ export const summarySchema = z.strictObject({
    * not save an assignment.
    */
   isDiskFull: z.optional(z.literal(true)),
+  /** Whether Docker has lost its firewall rules on any node, so containers are cut off there. */
+  lacksDockerRules: z.optional(z.literal(true)),
   /** When a node last had to restore its firewall rules, by its own clock. */
   firewallRestoredAtMs: z.optional(z.number().check(z.minimum(0))),
   /** The cluster has restarted, and some of its nodes have not connected yet. */
@@ -110,6 +112,10 @@ export const summarySchema = z.strictObject({
   unavailable: z.optional(unavailableNodesSchema),
 });
 export type Summary = z.output<typeof summarySchema>;
+
+/** What `lacksDockerRules` means, and what to do. */
+export const DOCKER_RULES_ADVICE =
+  "Docker's firewall rules are missing, so containers cannot reach the network; run `systemctl restart docker` on the node";
 
 /** Whether both are equal apart from the measured load. */
 export function isSameExceptLoad(a: Summary, b: Summary): boolean {

@@ -10,7 +10,10 @@ import {
   formationFor,
   formationVersion,
 } from '../../../features/micro-clouds/core/orchestrator/child-formations.ts';
-import { noticeRestoredFirewall } from '../../../services/connections/core/firewall-events.ts';
+import {
+  noticeDockerRules,
+  noticeRestoredFirewall,
+} from '../../../services/connections/core/firewall-events.ts';
 import { scopeOfInstance } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
 import type { DesiredMessage, Hello, Report, UpMessage } from '../../model/messages/messages.ts';
@@ -108,6 +111,7 @@ export class ChildSessions {
     const { name, kind } = member.record;
     const isKnown = isKnownVersion(state, member, hello);
     noticeFullDisk(this.#context, member, link.summary, hello.summary);
+    noticeDockerRules(this.#context, member, link.summary, hello.summary);
     noticeRestoredFirewall(this.#context, member, link.summary, hello.summary);
     for (const report of hello.instances)
       if (isKnown && state.instances.get(report.id)?.child === name)
@@ -152,6 +156,7 @@ export class ChildSessions {
     for (const feature of this.#features) feature.reportReceived?.(name, report);
     if (report.summary) {
       noticeFullDisk(this.#context, member, summary, report.summary);
+      noticeDockerRules(this.#context, member, summary, report.summary);
       noticeRestoredFirewall(this.#context, member, summary, report.summary);
       if (summary === null || !isSameExceptLoad(summary, report.summary))
         observations.roomChanged(name, nowMs);

@@ -31,6 +31,8 @@ async function startNode(
     isIntact: true,
     checks: 0,
     restored: 0,
+    lacksDockerRules: false as boolean | Error,
+    dockerReports: [] as boolean[],
     closedInside: [] as unknown[],
     watch: null as FirewallListener | null,
   };
@@ -54,6 +56,10 @@ async function startNode(
         firewall.isIntact = true;
       },
       isIntact: async () => ++firewall.checks > 0 && firewall.isIntact,
+      lacksDockerRules: async () => {
+        if (firewall.lacksDockerRules instanceof Error) throw firewall.lacksDockerRules;
+        return firewall.lacksDockerRules;
+      },
       watch: (listener) => {
         firewall.watch = listener;
         return () => {
@@ -66,6 +72,8 @@ async function startNode(
       },
     },
     containerClient: async () => running,
+    bridgeInUse: async () => ({ subnet: '172.17.0.0/16', gateway: GATEWAY, hasDockerRules: true }),
+    onDockerRules: (areMissing) => firewall.dockerReports.push(areMissing),
     onRestored: () => firewall.restored++,
     store: new MemoryStore(on),
     hostAddress: async (runtime) => (runtime === 'container' ? GATEWAY : null),
@@ -219,4 +227,16 @@ it('warns if the address of a container stays open', async () => {
   expect(await network?.admit({ address: '172.17.0.2' })).toBe(
     'other containers can reach port 5432 of this container: no process',
   );
+});
+
+it("reports each change of Docker's rules within a minute, also without rules of its own", async () => {
+  const { clock, firewall } = await startNode(disk());
+  const reports = [];
+  for (const state of [false, true, new Error('no response'), true, false]) {
+    firewall.lacksDockerRules = state;
+    clock.advance(60_000);
+    await new Promise(setImmediate);
+    reports.push(firewall.dockerReports.splice(0));
+  }
+  expect(reports).toEqual([[], [true], [], [], [false]]);
 });

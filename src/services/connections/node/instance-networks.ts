@@ -14,6 +14,10 @@ import { parseJson } from '../../../core/base/parse-json.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { hasOwnNetwork } from '../../../core/model/spec/container.ts';
 import type { PlainSpec, RuntimeName } from '../../../core/model/spec/service.ts';
+import {
+  DockerRulesCheck,
+  type DockerRulesCheckComponents,
+} from '../../../drivers/docker-rules-check.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { HostPorts } from '../../../ports/host-ports.ts';
 import type { Logger } from '../../../ports/logger.ts';
@@ -51,7 +55,9 @@ const rulesSchema = z.object({
 /** By instance. */
 const storedSchema = z.record(z.string(), rulesSchema);
 
-export interface InstanceNetworksComponents extends ServiceProxySupport {
+export interface InstanceNetworksComponents
+  extends ServiceProxySupport,
+    DockerRulesCheckComponents {
   readonly clock: Clock;
   readonly hostPorts: HostPorts;
   readonly logger: Logger;
@@ -79,6 +85,7 @@ export class InstanceNetworks {
   /** The next write of the rules, which has not begun yet. */
   #next: Promise<void> | null = null;
   readonly #guard: FirewallGuard;
+  readonly #dockerRules: DockerRulesCheck;
   #hasWarned = false;
   #isClosed = false;
 
@@ -86,10 +93,12 @@ export class InstanceNetworks {
     this.#components = components;
     this.#services = new ServiceProxy({ ...components, onReopened: () => void this.#renewRules() });
     this.#guard = new FirewallGuard({ ...components, repair: () => this.#repair() });
+    this.#dockerRules = new DockerRulesCheck(components);
   }
 
   async restore(): Promise<void> {
     const { store } = this.#components;
+    this.#dockerRules.schedule();
     await this.#services.restore();
     const content = await store.read(DOCUMENT);
     const stored = storedSchema.safeParse(content && parseJson(new TextDecoder().decode(content)));
@@ -125,13 +134,16 @@ export class InstanceNetworks {
   ): Promise<string | undefined> {
     const inside = closed.flatMap(({ containerPort }) => containerPort ?? []);
     const isRunningContainer = 'address' in client && client.address !== null;
-    const before = this.#instances.get(id);
-    // First, because the new rules of the node no longer cover a starting container.
-    const problem =
-      isRunningContainer && inside.length > 0
-        ? await this.#components.rules.closeInside(client, closed)
-        : null;
-    if (this.#instances.get(id) !== before) return undefined; // removed or started again meanwhile
+    let problem: string | null = null;
+    if (isRunningContainer && inside.length > 0) {
+      // The rules for its start have to stay until it has rules of its own.
+      const before = this.#instances.get(id)?.client;
+      const startsIn = before && 'address' in before ? before.startsIn : undefined;
+      const meanwhile = { client: { ...client, startsIn }, closed };
+      this.#instances.set(id, meanwhile);
+      problem = await this.#components.rules.closeInside(client, closed);
+      if (this.#instances.get(id) !== meanwhile) return undefined; // it has exited
+    }
     this.#instances.set(id, { client, closed });
     await Promise.all([this.#save(), this.#writeRules()]);
     if (problem === null) return undefined;
@@ -149,6 +161,7 @@ export class InstanceNetworks {
     }
     logger.warn({}, 'the firewall rules were missing or changed, and have been restored');
     onRestored();
+    this.#dockerRules.schedule(0);
     return true;
   }
 
@@ -218,6 +231,7 @@ export class InstanceNetworks {
   close(): void {
     this.#isClosed = true;
     this.#guard.setNeeded(false);
+    this.#dockerRules.close();
     this.#services.close();
   }
 
