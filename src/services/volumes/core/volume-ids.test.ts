@@ -203,6 +203,24 @@ describe('containers without a declared volume', () => {
     expect(site.view(id).child).toBe('n2');
   });
 
+  test('R13: a late claim to a host folder does not hold back a service', () => {
+    const site = twoNodes();
+    site.pass(3_700_000, 'n1', 'n2');
+    report(site, 'n2', { ...folders, name: 'other/host-folders' });
+    site.request(container('db', mount(false)));
+    expect(site.on('n1')).toEqual(['db-1']);
+  });
+
+  test('R13: a late VOLUME counts once an instance has used it', () => {
+    const site = twoNodes();
+    site.pass(3_700_000, 'n1', 'n2');
+    report(site, 'n2', data(X, 'found', 'db/image-volumes'));
+    site.request(container('db', { placement: { node: 'n2' } }));
+    expect(problems(site)).toEqual(['n2 unknown']);
+    report(site, 'n2', data(X, 'present', 'db/image-volumes'));
+    expect(problems(site)).toEqual(['n2 ok']);
+  });
+
   test('a stateless service from the backup still fails over', () => {
     const site = twoNodes();
     site.request(container('web'));

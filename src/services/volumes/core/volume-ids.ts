@@ -31,7 +31,11 @@ import {
   refuseRequest,
 } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
-import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type {
+  InstanceRecord,
+  ServiceRecord,
+  VolumeSet,
+} from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Demand } from '../../../core/placement/requirement.ts';
 import { assignmentOf, reviseAssignment } from '../../reconcile/core/services.ts';
@@ -127,7 +131,8 @@ export function recordVolumes(
     const isInUse = name === IMAGE_VOLUMES && claimImageVolumes(state, owner, child, changes, atMs);
     if (record.state !== 'missing' && !isInUse) changes.event(subject, `found on ${child}`);
   }
-  for (const { folders, name, state: now } of records)
+  // At other times, the assignments of the child already name its folders (R13).
+  for (const { folders, name, state: now } of mayBringData ? records : [])
     if (folders && now !== 'deleted') addFolders(state, name.split('/')[0] ?? '', child, folders);
   const recorded = new Set(records.map(({ name }) => name));
   for (const set of state.volumes.all()) {
@@ -172,9 +177,11 @@ function claimImageVolumes(
 function isAdoptable(state: OrchestratorState, child: string, record: VolumeRecord): boolean {
   const [owner = '', name = ''] = record.name.split('/');
   const sets = state.volumes.of(owner).filter((set) => set.child === child);
+  // An instance may have been placed at an unconfirmed volume, and use it as its image's `VOLUME`.
+  const isSettled = (set: VolumeSet) => !set.isUnconfirmed || !wasAssigned(state, owner, child);
   return (
     record.state !== 'deleted' &&
-    !sets.some(({ names }) => names.includes(name)) &&
+    !sets.some((set) => set.names.includes(name) && isSettled(set)) &&
     state.volumes.size < limits.volumeSets / 2
   );
 }

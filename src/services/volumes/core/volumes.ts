@@ -84,6 +84,7 @@ export class VolumeTable {
   adopt({ atMs, child, isUnconfirmed, name, owner }: ReportedVolume): void {
     const sets = this.of(owner).filter((set) => set.child === child);
     for (const set of sets) set.names = [...new Set([...set.names, name])];
+    if (!isUnconfirmed) for (const set of sets) set.isUnconfirmed = undefined;
     if (sets.length > 0) return;
     const set = { owner, child, names: [name], createdAtMs: atMs, isUsed: true, isUnknown: true };
     this.#sets.set(owner, [isUnconfirmed ? { ...set, isUnconfirmed } : set, ...this.of(owner)]);
