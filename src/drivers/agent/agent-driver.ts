@@ -171,6 +171,7 @@ export class AgentDriver {
     const restored = { saved, found, diskStops: await this.#disk.start(assigned) };
     this.#handle({ type: 'restored', ...restored, ...this.#starts.restore(stopped, running) });
     this.#runtimes.detectMissing();
+    this.#networks.dockerRules.checkNow();
     this.#devices.refresh();
     await this.tasks.start();
     await this.#devices.release((id) => !this.core.runtimeOf(id) && !this.tasks.isRunning(id));

@@ -26,7 +26,6 @@ import { quorumOf } from '../../../core/raft/membership.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
-import { BlobOffer, BlobOffers } from '../../../server/blob-offers.ts';
 import { type ChildDialer, dialChild } from '../../../server/orchestrator/dial-child.ts';
 import type { ParentConnection } from '../../../server/orchestrator/parent-connection.ts';
 import type { ReplicaEvents } from '../../../server/orchestrator/replica-events.ts';
@@ -38,6 +37,7 @@ import { namedBlobs, usedBlobs } from '../core/used-blobs.ts';
 import { ArtifactFiles, childBlobPath } from './artifact-files.ts';
 import type { ArtifactPlacer } from './artifact-loader.ts';
 import type { BlobSource } from './blob-cache.ts';
+import { BlobOffer, BlobOffers } from './blob-offers.ts';
 import { ChildReads } from './child-reads.ts';
 import { COPIES_TIMEOUT_MS, copyBlobs } from './copy-blobs.ts';
 

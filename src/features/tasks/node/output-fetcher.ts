@@ -11,7 +11,7 @@ import { logDefect } from '../../../drivers/log-defect.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
-import { BlobOffer, type BlobOffers } from '../../../server/blob-offers.ts';
+import { BlobOffer, type BlobOffers } from '../../artifacts/node/blob-offers.ts';
 import { countsReport } from '../core/steps.ts';
 import { filesOf } from '../core/store-outputs.ts';
 import type { TaskReport } from '../core/task-messages.ts';

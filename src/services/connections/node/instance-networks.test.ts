@@ -7,6 +7,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { silentLogger } from '../../../ports/logger.ts';
 import type {
+  ContainerBridge,
   ContainerClient,
   FirewallListener,
   InstanceRules,
@@ -31,6 +32,7 @@ async function startNode(
     isIntact: true,
     checks: 0,
     restored: 0,
+    bridge: null as ContainerBridge | null,
     lacksDockerRules: false as boolean | Error,
     dockerReports: [] as boolean[],
     closedInside: [] as unknown[],
@@ -72,7 +74,7 @@ async function startNode(
       },
     },
     containerClient: async () => running,
-    bridgeInUse: async () => ({ subnet: '172.17.0.0/16', gateway: GATEWAY, hasDockerRules: true }),
+    bridgeInUse: async () => firewall.bridge,
     onDockerRules: (areMissing) => firewall.dockerReports.push(areMissing),
     onRestored: () => firewall.restored++,
     store: new MemoryStore(on),
@@ -230,7 +232,9 @@ it('warns if the address of a container stays open', async () => {
 });
 
 it("reports each change of Docker's rules within a minute, also without rules of its own", async () => {
-  const { clock, firewall } = await startNode(disk());
+  const { clock, firewall, networks } = await startNode(disk());
+  firewall.bridge = { subnet: '172.17.0.0/16', gateway: GATEWAY, hasDockerRules: true };
+  await networks.open(assignment('c-2', { runtime: 'container', image: 'x' }), {});
   const reports = [];
   for (const state of [false, true, new Error('no response'), true, false]) {
     firewall.lacksDockerRules = state;
@@ -239,4 +243,8 @@ it("reports each change of Docker's rules within a minute, also without rules of
     reports.push(firewall.dockerReports.splice(0));
   }
   expect(reports).toEqual([[], [true], [], [], [false]]);
+  firewall.bridge = null;
+  clock.advance(60_000);
+  await new Promise(setImmediate);
+  expect(clock.nextAtMs()).toBeNull();
 });

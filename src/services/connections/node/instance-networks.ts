@@ -14,10 +14,6 @@ import { parseJson } from '../../../core/base/parse-json.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { hasOwnNetwork } from '../../../core/model/spec/container.ts';
 import type { PlainSpec, RuntimeName } from '../../../core/model/spec/service.ts';
-import {
-  DockerRulesCheck,
-  type DockerRulesCheckComponents,
-} from '../../../drivers/docker-rules-check.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { HostPorts } from '../../../ports/host-ports.ts';
 import type { Logger } from '../../../ports/logger.ts';
@@ -30,6 +26,7 @@ import type {
 } from '../../../ports/network-rules.ts';
 import type { InstanceNetwork } from '../../../ports/runtime.ts';
 import type { Store } from '../../../ports/store.ts';
+import { DockerRulesCheck, type DockerRulesCheckComponents } from './docker-rules-check.ts';
 import { FirewallGuard } from './firewall-guard.ts';
 import { type ServicePlace, ServiceProxy, type ServiceProxySupport } from './service-proxy.ts';
 
@@ -85,7 +82,7 @@ export class InstanceNetworks {
   /** The next write of the rules, which has not begun yet. */
   #next: Promise<void> | null = null;
   readonly #guard: FirewallGuard;
-  readonly #dockerRules: DockerRulesCheck;
+  readonly dockerRules: DockerRulesCheck;
   #hasWarned = false;
   #isClosed = false;
 
@@ -93,12 +90,11 @@ export class InstanceNetworks {
     this.#components = components;
     this.#services = new ServiceProxy({ ...components, onReopened: () => void this.#renewRules() });
     this.#guard = new FirewallGuard({ ...components, repair: () => this.#repair() });
-    this.#dockerRules = new DockerRulesCheck(components);
+    this.dockerRules = new DockerRulesCheck(components);
   }
 
   async restore(): Promise<void> {
     const { store } = this.#components;
-    this.#dockerRules.schedule();
     await this.#services.restore();
     const content = await store.read(DOCUMENT);
     const stored = storedSchema.safeParse(content && parseJson(new TextDecoder().decode(content)));
@@ -161,7 +157,7 @@ export class InstanceNetworks {
     }
     logger.warn({}, 'the firewall rules were missing or changed, and have been restored');
     onRestored();
-    this.#dockerRules.schedule(0);
+    this.dockerRules.checkNow();
     return true;
   }
 
@@ -179,6 +175,7 @@ export class InstanceNetworks {
     hostPorts: Readonly<Record<string, number>>,
   ): Promise<OpenedNetwork> {
     const { id, spec } = assignment;
+    if (hasOwnNetwork(spec)) this.dockerRules.checkLater();
     const closed = closedPortsOf(spec, hostPorts);
     if (spec.uses.length === 0 && closed.length === 0) return {};
     const problem = await this.#components.rules.findObstacle();
@@ -231,7 +228,7 @@ export class InstanceNetworks {
   close(): void {
     this.#isClosed = true;
     this.#guard.setNeeded(false);
-    this.#dockerRules.close();
+    this.dockerRules.close();
     this.#services.close();
   }
 

@@ -39,9 +39,9 @@ import type { HostCertificate } from '../../../core/model/spec/secrets.ts';
 import type { PortProtocol, ServiceSpec } from '../../../core/model/spec/service.ts';
 import { DEBUG_HEADER } from '../../../features/debug/core/schema.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { SessionGrant } from '../../../server/session-grant.ts';
 import { RemoteUsers } from '../core/remote-users.ts';
 import { ServiceConnections } from './service-connections.ts';
+import { SessionGrant } from './session-grant.ts';
 
 /** What the agent knows of its instances. */
 export interface ConnectedInstances {

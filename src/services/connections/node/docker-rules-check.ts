@@ -2,8 +2,8 @@
  * Notices when a reload of the firewall has removed Docker's own rules (ADR 0055). Only a restart
  * of Docker brings them back. That stops every container, so it is left to the operator.
  */
-import type { Clock } from '../ports/clock.ts';
-import type { ContainerBridge, NetworkRules } from '../ports/network-rules.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { ContainerBridge, NetworkRules } from '../../../ports/network-rules.ts';
 
 const INTERVAL_MS = 60_000;
 
@@ -18,33 +18,39 @@ export interface DockerRulesCheckComponents {
 export class DockerRulesCheck {
   readonly #components: DockerRulesCheckComponents;
   #areMissing = false;
-  #cancelTimer: () => void = () => undefined;
+  #cancelTimer: (() => void) | null = null;
   #isClosed = false;
 
   constructor(components: DockerRulesCheckComponents) {
     this.#components = components;
   }
 
-  /** Checks after this delay, and then once a minute. */
-  schedule(delayMs = INTERVAL_MS): void {
+  /** Checks now, and then once a minute for as long as the node has containers. */
+  checkNow(): void {
+    if (this.#isClosed || !this.#components.rules.lacksDockerRules) return;
+    // The last result stays while the engine or the firewall does not respond.
+    this.#check().catch(() => this.checkLater());
+  }
+
+  /** Like `checkNow`, but within a minute. */
+  checkLater(): void {
     const { clock, rules } = this.#components;
-    this.#cancelTimer();
     if (this.#isClosed || !rules.lacksDockerRules) return;
-    this.#cancelTimer = clock.startTimer(delayMs, () => {
-      this.schedule();
-      // The last result stays while the engine or the firewall does not respond.
-      this.#check().catch(() => undefined);
+    this.#cancelTimer ??= clock.startTimer(INTERVAL_MS, () => {
+      this.#cancelTimer = null;
+      this.checkNow();
     });
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#cancelTimer();
+    this.#cancelTimer?.();
   }
 
   async #check(): Promise<void> {
     const { bridgeInUse, onDockerRules, rules } = this.#components;
     const bridge = await bridgeInUse();
+    if (bridge !== null) this.checkLater();
     const areMissing = bridge !== null && (await rules.lacksDockerRules?.(bridge)) === true;
     if (this.#isClosed || areMissing === this.#areMissing) return;
     this.#areMissing = areMissing;

@@ -6,8 +6,8 @@
  *      connections. Those of sites are closed.
  */
 import type { Duplex } from 'node:stream';
-import { SITES } from '../core/model/spec/sharing.ts';
-import type { Clock } from '../ports/clock.ts';
+import { SITES } from '../../../core/model/spec/sharing.ts';
+import type { Clock } from '../../../ports/clock.ts';
 
 const CHECK_INTERVAL_MS = 5_000;
 

@@ -5,10 +5,10 @@
  *       could read or expose any stored blob by naming its hash.
  */
 import { createHash } from 'node:crypto';
-import { CodedError, type ErrorCode } from '../core/model/errors.ts';
-import type { BlobReference } from '../core/model/spec/artifact.ts';
-import type { BlobSource } from '../features/artifacts/node/blob-cache.ts';
-import { type ChildBlobComponents, readChildBlob } from '../features/artifacts/node/child-blob.ts';
+import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+import type { BlobSource } from './blob-cache.ts';
+import { type ChildBlobComponents, readChildBlob } from './child-blob.ts';
 
 export interface BlobOffersComponents extends ChildBlobComponents {
   /** Stores the blob. It has to use `sourcesOf`. */
