@@ -63,7 +63,7 @@ export interface NetworkRules {
   replace(rules: readonly InstanceRules[]): Promise<void>;
   /** Whether the kernel still has exactly the rules of the last `replace`. */
   isIntact(): Promise<boolean>;
-  /** Whether Docker has lost its own rules for this bridge. Rejects if that cannot be determined. */
+  /** Whether Docker has lost its own rules for this bridge. Rejects if that is unknown. */
   lacksDockerRules?(bridge: ContainerBridge): Promise<boolean>;
   /** Reports changes of the machine's firewall by any program. The returned function stops it. */
   watch(listener: FirewallListener): () => void;

@@ -99,7 +99,7 @@ interface TrustedCa {
   readonly fingerprint: string;
 }
 
-/** `reported`: the CA that the server claims. It could be the root's, or a bundle with the root's. */
+/** `reported`: the server's claim. It could be the root's CA, or a bundle that includes it. */
 function trustedCa(target: OrchestratorTarget, reported: string): TrustedCa {
   const fingerprint = fingerprintOfCa(reported);
   const pinned =
