@@ -1,0 +1,82 @@
+# Runs the test tiers that CONTRIBUTING.md describes.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: '17 2 * * 0'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  fast:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 22, 24]
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: ${{ matrix.node }}
+          cache: npm
+      - run: npm ci
+      - run: npm run test:fast
+
+  docs:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 22
+      - run: npm run docs -- build
+      - uses: actions/upload-artifact@v6
+        with:
+          name: docs
+          path: docs/.vitepress/dist
+
+  # These tiers install Debian packages, and create mounts, networks and containers as root. The long
+  # tier and the coverage report take hours, so they run only weekly and on request.
+  system:
+    name: ${{ matrix.script }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ (matrix.script == 'test' || matrix.script == 'test:faults') && 90 || 360 }}
+    strategy:
+      fail-fast: false
+      matrix:
+        script: >-
+          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
+          && '["test", "test:faults"]' || '["test:long", "coverage"]') }}
+    container:
+      image: node:20-bookworm
+      # The tests start Docker in /tmp, and its storage cannot be on an overlay file system.
+      options: --privileged --init --cgroupns=host --volume /tmp
+    steps:
+      - uses: actions/checkout@v6
+      - if: matrix.script == 'test:long'
+        uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      - if: matrix.script == 'test:long'
+        name: Install actionlint, which Debian does not package
+        run: GOBIN=/usr/local/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+      - run: npm ci
+      - run: npm run ${{ matrix.script }}
+      - if: matrix.script == 'coverage' && !cancelled()
+        uses: actions/upload-artifact@v6
+        with:
+          name: coverage
+          path: coverage/
