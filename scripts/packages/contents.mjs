@@ -39,6 +39,7 @@ export function copyProgram(folder) {
     .filter(([path, { dev }]) => path !== '' && !dev && existsSync(join(root, path)))
     .map(([path]) => path);
   for (const path of ['bin', 'CHANGELOG.md', 'LICENSE', 'README.md', ...modules]) copy(path);
+  copyDocs(folder);
   for (const path of built) copy(join('dist', path));
   const { name, version, description, license, type, engines, bin, dependencies } = manifest;
   const packed = {
@@ -48,6 +49,12 @@ export function copyProgram(folder) {
     cpu: [process.arch],
   };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(packed, null, 2)}\n`);
+}
+
+/** Messages and help texts refer to these pages. `npm pack` uses the same list. */
+export function copyDocs(folder) {
+  for (const path of manifest.files.filter((file) => file.startsWith('docs/')))
+    cpSync(join(root, path), join(folder, path), { recursive: true });
 }
 
 /** The program with the Node that runs this script, below the root of a system. */

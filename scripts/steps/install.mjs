@@ -4,9 +4,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './root.mjs';
 
-export function installDependencies() {
-  const wanted = readPackages('package-lock.json');
-  const installed = readPackages('node_modules/.package-lock.json');
+/** `folder` contains the package.json. */
+export function installDependencies(folder = root) {
+  const wanted = readPackages(join(folder, 'package-lock.json'));
+  const installed = readPackages(join(folder, 'node_modules/.package-lock.json'));
   if (
     Object.entries(wanted).every(([path, entry]) => path === '' || isThere(entry, installed[path]))
   )
@@ -25,7 +26,7 @@ export function installDependencies() {
   ];
   const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error'];
   const { status, error } = spawnSync('npm', [...words, ...quiet], {
-    cwd: root,
+    cwd: folder,
     stdio: ['ignore', 'ignore', 'inherit'],
   });
   if (status === 0) return;
@@ -43,7 +44,7 @@ function isThere(wanted, installed) {
 
 function readPackages(lockFile) {
   try {
-    return JSON.parse(readFileSync(join(root, lockFile), 'utf8')).packages;
+    return JSON.parse(readFileSync(lockFile, 'utf8')).packages;
   } catch (error) {
     if (error.code === 'ENOENT') return {};
     throw error;

@@ -222,6 +222,10 @@ Environment:
                    the same as the global options; an option overrides its variable
   NO_COLOR         print without colours
 
+Documentation:
+  Messages refer to pages such as docs/README.md. They are in the folder where tendril is
+  installed, which is /usr/lib/tendril for the Debian package.
+
 First steps:
   $ tendril up                          # start a node; run the rest in a second terminal
   $ tendril apply -f web.yaml --wait    # deploy the services in a file

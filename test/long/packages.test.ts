@@ -147,4 +147,6 @@ test('npm installs the tarball without a registry', async () => {
   await run('npm', ['install', '--global', '--prefix', prefix, ...offline, tarball]);
   const { stdout } = await run(join(prefix, 'bin/tendril'), ['version']);
   expect(stdout).toMatch(/^tendril \d/);
+  const page = join(prefix, 'lib/node_modules/tendril/docs/reference/limits.md');
+  expect(await readFile(page, 'utf8')).toMatch(/^# Limits/);
 });

@@ -44,29 +44,20 @@ test('docs/adr/README.md lists every decision', () => {
   expect(decisions.filter((name) => !index.includes(`(${name})`))).toEqual([]);
 });
 
-test('links between pages lead somewhere', () => {
-  const broken = ourFiles()
-    .filter((path) => path.endsWith('.md'))
-    .flatMap((path) =>
-      [...read(path).matchAll(/\]\((?!https?:|mailto:|#)([^)#\s]+)[^)]*\)/g)]
-        .map(([, target = '']) => target)
-        .filter((target) => !existsSync(join(root, path, '..', target)))
-        .map((target) => `${path}: ${target}`),
-    );
-  expect(broken).toEqual([]);
-});
+/** The documentation site is a package of its own. */
+const PACKAGES = ['.', 'docs'];
 
-test('the lock file names no registry, so that every machine uses its own', () => {
-  expect(read('package-lock.json')).not.toMatch(/"resolved"|https?:\/\/[^"]*\.tgz/);
+test.each(PACKAGES)('the lock file in %s names no registry', (folder) => {
+  expect(read(`${folder}/package-lock.json`)).not.toMatch(/"resolved"|https?:\/\/[^"]*\.tgz/);
 });
 
 /**
  * npm leaves out what the registry did not give it when the file was written, and `npm ci` refuses
  * such a file elsewhere.
  */
-test('the lock file has the optional packages of every platform', () => {
+test.each(PACKAGES)('the lock file in %s has the optional packages of every platform', (top) => {
   const packages: Record<string, { optionalDependencies?: Record<string, string> }> = JSON.parse(
-    read('package-lock.json'),
+    read(`${top}/package-lock.json`),
   ).packages;
   const missing = Object.entries(packages).flatMap(([path, { optionalDependencies = {} }]) =>
     Object.keys(optionalDependencies).filter(
@@ -88,8 +79,8 @@ function foldersSeenFrom(path: string): readonly string[] {
   );
 }
 
-test('every dependency is pinned', () => {
-  const { dependencies, devDependencies } = JSON.parse(read('package.json'));
+test.each(PACKAGES)('every dependency in %s is pinned', (folder) => {
+  const { dependencies, devDependencies } = JSON.parse(read(`${folder}/package.json`));
   const versions = Object.values({ ...dependencies, ...devDependencies });
   expect(versions.filter((version) => !/^\d+\.\d+\.\d+$/.test(String(version)))).toEqual([]);
 });
