@@ -4,6 +4,8 @@ import { defineConfig } from 'vitest/config';
 // They connect to no server outside of this machine.
 delete process.env.NODE_EXTRA_CA_CERTS;
 
+const childProfiles = process.env.TENDRIL_TEST_CHILD_PROFILES;
+
 /** Some of these change the environment of their process, or load broken copies of the sources. */
 const ISOLATED = [
   'test/{broken,faults,fuzz,journeys,long,security}/**/*.test.ts',
@@ -20,6 +22,16 @@ export default defineConfig({
     pool: 'forks',
     // Many tests wait for processes and timeouts: on two cores, two more workers use that time.
     maxWorkers: 4,
+    // `npm run coverage` sets this variable. The workers are already running when they get it, so
+    // only the processes that tests start write V8 profiles.
+    env: childProfiles === undefined ? {} : { NODE_V8_COVERAGE: childProfiles },
+    coverage: {
+      provider: 'v8',
+      include: ['src/**/*.ts'],
+      exclude: ['**/*.d.ts', '**/testing/**', '**/testing.ts'],
+      reporter: ['json'],
+      reportOnFailure: true,
+    },
     // Projects run in the order of their names. The long tests come first, so that no worker is
     // left with one at the end.
     projects: [

@@ -6,6 +6,8 @@
  *   node scripts/build.mjs --if-needed [PROGRAM ...]
  *                                       builds the programs whose sources have changed, and keeps
  *                                       the chunks of running programs
+ *   node scripts/build.mjs --source-maps [PROGRAM ...]
+ *                                       also writes source maps, for the coverage report
  */
 import {
   existsSync,
@@ -105,6 +107,8 @@ async function bundleProgram({ name, entry, more }, version) {
     minifySyntax: true,
     minifyWhitespace: true,
     legalComments: 'none',
+    sourcemap: withSourceMaps && 'external',
+    sourcesContent: false,
     // With one other character, V8 would keep the whole source in two bytes for each.
     charset: 'ascii',
     external,
@@ -142,7 +146,10 @@ async function bundle(program, version) {
       inputs: Object.fromEntries(
         inputs.map((path) => [path, modifiedMs(path) < startedMs ? modifiedMs(path) : 0]),
       ),
-      outputs: files.map((file) => relative(dist, file.path)),
+      // The packages contain the outputs, and need no source maps.
+      outputs: files
+        .map(({ path }) => relative(dist, path))
+        .filter((path) => !path.endsWith('.map')),
       packages: [...bundledPackages(metafile), ...more.packages],
     }),
   );
@@ -213,12 +220,13 @@ function removeLeftovers(names) {
   const kept = new Set(names.flatMap((name) => readRecord(name)?.outputs ?? []));
   for (const file of readdirSync(dist, { recursive: true, withFileTypes: true })) {
     const path = join(file.parentPath ?? file.path, file.name);
-    const isBuilt = file.name.endsWith('.js') || path.startsWith(join(dist, 'web'));
+    const isBuilt = /\.js(\.map)?$/.test(file.name) || path.startsWith(join(dist, 'web'));
     if (file.isFile() && isBuilt && !kept.has(relative(dist, path))) rmSync(path);
   }
 }
 
 const words = process.argv.slice(2);
+const withSourceMaps = words.includes('--source-maps');
 const ifNeeded = words.includes('--if-needed');
 const chosen = words.filter((word) => !word.startsWith('-'));
 const present = programs.filter(({ entry }) => existsSync(join(root, entry)));
