@@ -15,7 +15,7 @@ export function findLinks(page: string): readonly PageLink[] {
   );
 }
 
-/** Returns the anchors of a page's headings. A repeated heading gets the suffix -1, -2 and so on. */
+/** Returns the anchors of a page's headings. Repeated headings end in -1, -2 and so on. */
 export function findAnchors(page: string): ReadonlySet<string> {
   const anchors = new Set<string>();
   for (const [, heading = ''] of removeCodeBlocks(page).matchAll(/^#+ (.*)$/gm)) {
