@@ -51,13 +51,13 @@ describe('nodes of clusters', () => {
     expect(json.unanswered).toEqual([]);
   });
 
-  test('are listed with their use, unless the parent is older than that', async () => {
+  test('are listed with their use', async () => {
     const use = { cpu: 1, memory: 2, disk: 3 };
     lab.backend.putChild('n2', 'node', 'ready', use);
     const useOf = async (path: string) => (await call(garching, path)).json.items[1].use;
     expect((await call(root, '/v1/nodes?recursive=true')).json.items[2].use).toEqual(use);
     expect(await useOf('/v1/nodes?recursive=true')).toEqual(use);
-    expect(await useOf('/v1/nodes?recursive=true&withinMs=2000')).toBeUndefined();
+    expect(await useOf('/v1/nodes?recursive=true&withinMs=2000')).toEqual(use);
   });
 
   test('a cluster without an answer is named, and the others are listed', async () => {

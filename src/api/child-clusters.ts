@@ -22,9 +22,6 @@ import { errorBodySchema, type NodeList, nodeListSchema } from './schemas.ts';
  */
 const SHARE_BELOW = 0.8;
 
-/** In a parent's request: it ignores fields that it does not know. Earlier releases do not. */
-export const TOLERANT_HEADER = 'tendril-tolerant';
-
 export type ChildContext = Pick<RouteContext, 'clock' | 'limits'> & {
   readonly backend: UserBackend;
 };
@@ -110,7 +107,6 @@ export async function listOf<L>(
       isNode: child.kind === 'node',
       method: 'GET',
       path: `${path}?${parameters}`,
-      headers: { [TOLERANT_HEADER]: 'true' },
       withinMs,
       signal,
     });

@@ -231,7 +231,7 @@ function childInstances(
   return instances.length === 0 ? 'none\n' : instanceTable(instances, context);
 }
 
-/** Null: an orchestrator of an earlier release does not know it. */
+/** Null: the orchestrator has no readings of this node. */
 async function usageOf(client: ApiClient, node: string): Promise<NodeUsageView | null> {
   try {
     return await client.usageOf(node);

@@ -18,7 +18,7 @@ export async function readableNamespaces(
     if (grants.some(({ namespaces }) => namespaces === null)) return null;
     return [...new Set(grants.flatMap(({ namespaces }) => namespaces ?? []))];
   } catch (error) {
-    // The previous release has no users.
+    // This only improves a message, so the request that follows reports the error.
     if (error instanceof CodedError) return null;
     throw error;
   }

@@ -51,7 +51,9 @@ export function testDriver(
       clock: systemClock,
       store: {
         read: async (name) =>
-          name === 'wishes.json' ? new TextEncoder().encode(writeStoredAssignments(saved)) : null,
+          name === 'assignments.json'
+            ? new TextEncoder().encode(writeStoredAssignments(saved))
+            : null,
         write: async () => undefined,
         remove: async () => undefined,
       },

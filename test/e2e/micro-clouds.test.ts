@@ -160,7 +160,7 @@ test('canaries wait for the user, and the command does not', async () => {
 
 test('a deleted topology leaves nothing on its nodes', async () => {
   await tendril('delete', 'service', 'web');
-  await tendril('delete', 'topology', 'milan', '--wait', '--timeout', TIMEOUT);
+  await tendril('delete', 'topology', 'milan', '--timeout', TIMEOUT);
   expect(await tendril('get', 'topologies', '--no-headers')).toBe('');
   await site.until(
     'all nodes are free',

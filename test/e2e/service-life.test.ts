@@ -295,7 +295,7 @@ test('a volume outlives updates, its node and its service, until it is deleted',
   await node.start();
   expect((await counted(3)).node).toBe(path);
 
-  const deleted = await deployment.cli('--context', 'root', 'delete', 'service', 'db', '--wait');
+  const deleted = await deployment.cli('--context', 'root', 'delete', 'service', 'db');
   expect(deleted.stdout).toContain('tendril delete volume db/data');
   await deployment.apply('root', 'db', spec);
   expect((await counted(4)).node).toBe(path);

@@ -103,16 +103,14 @@ describe('on one node', () => {
   });
   afterAll(() => site?.close());
 
-  test('a node with such an assignment from an earlier version starts, and runs the rest', async () => {
+  test('a node with such an assignment on its disk starts, and runs the rest', async () => {
     for (const name of ['steady', 'long', 'nul']) await site.apply('root', name);
     for (const name of ['steady', 'long', 'nul']) await site.running('root', name, 1);
     const node = site.node('root-1');
     await node.powerCut();
-    // Earlier versions checked neither command, and stored neither refused nor leaving instances.
-    const path = join(node.directory, 'documents/wishes.json');
-    const { epoch, version, assignments } = JSON.parse(await readFile(path, 'utf8')) as {
-      readonly epoch: string;
-      readonly version: number;
+    // The API refuses both commands, so the test writes them into the stored assignments.
+    const path = join(node.directory, 'documents/assignments.json');
+    const { assignments, ...rest } = JSON.parse(await readFile(path, 'utf8')) as {
       readonly assignments: readonly Assignment[];
     };
     const commands: Readonly<Record<string, readonly string[]>> = {
@@ -123,7 +121,7 @@ describe('on one node', () => {
       ...one,
       spec: { ...one.spec, command: commands[one.service] ?? ['sleep', '1000000'] },
     }));
-    await writeFile(path, JSON.stringify({ epoch, version, assignments: hit }));
+    await writeFile(path, JSON.stringify({ ...rest, assignments: hit }));
     await node.start();
     await site.running('root', 'steady', 1);
     const nul = async () => (await site.api('root').instances('nul'))[0];

@@ -133,7 +133,7 @@ test('a program has its secrets, also after a reboot without its orchestrator, a
   // The search finds what is not secret.
   expect(await placesOf([READABLE])).toEqual(
     expect.arrayContaining([
-      expect.stringContaining('garching-1/documents/wishes.json'),
+      expect.stringContaining('garching-1/documents/assignments.json'),
       'root: /v1/configs',
       'garching: /v1/services',
     ]),

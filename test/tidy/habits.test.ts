@@ -80,7 +80,7 @@ test('no two exported types have the same name', () => {
 });
 
 test('retired terms stay retired', () => {
-  const terms = /\b(wish(es)?(?!\.json)|reign|whoever|nobody|somebody|seam|misfortunes?)\b/i;
+  const terms = /\b(wish(es)?|reign|whoever|nobody|somebody|seam|misfortunes?)\b/i;
   const comment = /\/\*[\s\S]*?\*\/|\/\/.*/g;
   const found = files.flatMap(({ path, text }) =>
     (text.match(comment) ?? []).filter((one) => terms.test(one)).map((one) => `${path}: ${one}`),

@@ -64,7 +64,6 @@ export class FileRemovedOutputs implements RemovedOutputs {
     await this.#queue.run(async () => undefined);
   }
 
-  /** The files of earlier releases end in `.log`, and have no times. They only expire. */
   #pathOf(id: string): string {
     return join(this.#directory, `${id}.txt`);
   }

@@ -10,8 +10,7 @@ import type { NotedStarts, StartNotes } from '../../ports/start-notes.ts';
 const notesSchema = z.object({
   life: z.string(),
   starts: z.record(z.string(), z.int().check(z.minimum(1))),
-  /** Earlier releases do not write it. */
-  unready: z._default(z.array(z.string()), []),
+  unready: z.array(z.string()),
 });
 
 export class FileStartNotes implements StartNotes {

@@ -42,8 +42,7 @@ export type RaftSnapshotRecord =
 const hardSchema = z.strictObject({
   term: z.int().check(z.minimum(0)),
   votedFor: z.nullable(z.string()),
-  /** Missing in records of older versions. */
-  commit: z._default(z.int().check(z.minimum(0)), 0),
+  commit: z.int().check(z.minimum(0)),
 });
 
 export function encodeEntry(key: Buffer, { kind, term, data }: RaftEntry): Buffer {

@@ -13,7 +13,7 @@ import { type Connection, readConnections } from './connection-lines.ts';
 /**
  * `ss -E` is ready when its netlink socket (protocol 4) has joined a group. /proc/net/netlink shows
  * protocol, process and groups. It ends when it has lost an event, so it may have to start again.
- * Older releases do not flush their output, so stdbuf does it.
+ * Older versions of ss do not flush their output, so stdbuf does it.
  */
 const SCRIPT = `
 follow() {

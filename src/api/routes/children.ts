@@ -7,7 +7,7 @@ import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/messag
 import type { ClientRequest } from '../../core/model/requests.ts';
 import { type ChildView, childViewSchema } from '../../core/model/views/views.ts';
 import { narrow, viewsOf } from '../access/listings.ts';
-import { forwardBelow, nodesBelow, splitBelow, TOLERANT_HEADER } from '../child-clusters.ts';
+import { forwardBelow, nodesBelow, splitBelow } from '../child-clusters.ts';
 import { type Api, callSignal, type RouteContext, submit } from '../context.ts';
 import { PAGES_DESCRIPTION, pageFields, pageOf, sendList } from '../lists.ts';
 import {
@@ -64,11 +64,9 @@ function listRoutes(api: Api, context: RouteContext): void {
         waitMs,
         signal,
       );
-      const isOldParent = withinMs !== undefined && !request.headers[TOLERANT_HEADER];
       const nodes = (function* () {
         for (const views of [viewsOf(page), items])
-          for (const view of views)
-            if (view.kind === 'node') yield isOldParent ? withoutUse(view) : view;
+          for (const view of views) if (view.kind === 'node') yield view;
       })();
       return sendList(context, reply, nodes, { unanswered, next: page.next });
     },
@@ -119,10 +117,6 @@ function usageRoute(api: Api, context: RouteContext): void {
       return request.backend.usageOf(name);
     },
   );
-}
-
-function withoutUse({ use: _, ...child }: ChildView): ChildView {
-  return child;
 }
 
 interface ChildRouteParts {

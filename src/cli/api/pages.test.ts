@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { startApi } from '../../api/testing/api-rig.ts';
 import { ADMIN } from '../../api/testing/memory-backend.ts';
-import { CodedError } from '../../core/model/errors.ts';
 import { joinPages, readPages } from './pages.ts';
 
 it('reads all pages of a long list', async () => {
@@ -16,11 +15,11 @@ it('reads all pages of a long list', async () => {
   await rig.close();
 });
 
-it('asks for the whole list if the limit is refused, and ends at a cursor that stays', async () => {
+it('ends at a cursor that stays', async () => {
   const paths: string[] = [];
   await readPages('/v1/nodes', async (path) => {
-    if (paths.push(path) === 1) throw new CodedError('invalid_request');
+    paths.push(path);
     return { next: 'n1' };
   });
-  expect(paths).toEqual(['/v1/nodes?limit=500', '/v1/nodes', '/v1/nodes?limit=500&after=n1']);
+  expect(paths).toEqual(['/v1/nodes?limit=500', '/v1/nodes?limit=500&after=n1']);
 });

@@ -6,18 +6,13 @@ export interface ListPage {
   readonly next?: string | undefined;
 }
 
-/** `get` requests a path, and rejects with an error that has the code of the API. */
+/** `get` requests a path. */
 export async function readPages<Page extends ListPage>(
   path: string,
   get: (path: string) => Promise<Page>,
 ): Promise<readonly Page[]> {
   const first = `${path}${path.includes('?') ? '&' : '?'}limit=${PAGE_ITEMS}`;
-  let page = await get(first).catch((error: unknown) => {
-    // An earlier release refuses the parameter, and sends the whole list.
-    if (error instanceof Error && 'code' in error && error.code === 'invalid_request')
-      return get(path);
-    throw error;
-  });
+  let page = await get(first);
   const pages = [page];
   // A cursor that does not advance would never end.
   for (let after = ''; page.next !== undefined && page.next > after; pages.push(page)) {

@@ -1,6 +1,6 @@
 /** `tendril delete KIND NAME... | -f FILE` */
 
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { projectOf } from '../../core/model/spec/project.ts';
@@ -55,7 +55,6 @@ export function register(program: Command, shell: Shell): void {
     .option('--force', 'topologies: also if the users of a cluster have services there');
   command
     .option('--no-wait', 'do not wait until all instances have stopped and all clusters have ended')
-    .addOption(new Option('--wait').hideHelp()) // scripts of earlier releases have it
     .addOption(timeoutOption('stop waiting after this time'));
   addExamples(
     command,
@@ -183,11 +182,7 @@ async function deleteOne(
 
 /** They stay, so the user learns how to delete them. */
 async function nameVolumes(shell: Shell, client: ApiClient, service: string): Promise<void> {
-  const all = await client.volumes().catch((error: unknown) => {
-    // An orchestrator of an earlier release has no volumes.
-    if (error instanceof CodedError && error.code === 'not_found') return [];
-    throw error;
-  });
+  const all = await client.volumes();
   const volumes = all.filter(
     ({ name }) => name.startsWith(`${service}/`) && name !== `${service}/${HOST_FOLDERS}`,
   );

@@ -71,7 +71,7 @@ export const BUILT_IN_ROLES = {
   viewer: VIEWER,
 } as const satisfies Record<string, readonly Permission[]>;
 
-/** The rights of tokens that belong to no user. They are the same as in releases without users. */
+/** The rights of tokens that belong to no user. */
 export const TOKEN_PERMISSIONS = {
   admin: PERMISSIONS,
   viewer: [...VIEWER, 'secrets.read', 'system.read'],

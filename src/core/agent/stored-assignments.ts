@@ -1,11 +1,11 @@
-/** The last desired state from the parent, as a node keeps it on disk (`wishes.json`). */
+/** The last desired state from the parent, as a node keeps it on disk (`assignments.json`). */
 
 import * as z from 'zod/mini';
 import { CodedError } from '../model/errors.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';
 import type { Assignment } from '../model/messages/messages.ts';
 import { knownVolumesSchema } from '../model/messages/volume-ids.ts';
-import { readPlainSpec, SPEC_FORMAT, writeSpec } from '../model/spec/stored-spec.ts';
+import { readPlainSpec, writeSpec } from '../model/spec/stored-spec.ts';
 
 export interface StoredAssignments {
   readonly epoch: string;
@@ -45,13 +45,11 @@ const storedAssignmentsList = z.array(
   }),
 );
 const storedAssignmentsSchema = z.object({
-  /** The format of the specs: `SPEC_FORMAT` when it was written. */
-  format: z.optional(z.int()),
   epoch: z.string(),
   version: z.int().check(z.minimum(0)),
   assignments: storedAssignmentsList,
-  refused: z._default(z.array(z.object({ id: z.string(), reason: z.string() })), []),
-  leaving: z._default(storedAssignmentsList, []),
+  refused: z.array(z.object({ id: z.string(), reason: z.string() })),
+  leaving: storedAssignmentsList,
   unused: z.optional(z.array(z.string())),
 });
 
@@ -75,7 +73,6 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
   });
   const { assignments, leaving } = stored;
   return JSON.stringify({
-    format: SPEC_FORMAT,
     ...stored,
     assignments: assignments.map(write),
     leaving: leaving.map(write),
@@ -88,15 +85,13 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
  */
 export function readStoredAssignments(text: string): StoredAssignments {
   try {
-    const { format, assignments, leaving, ...rest } = storedAssignmentsSchema.parse(
-      JSON.parse(text),
-    );
+    const { assignments, leaving, ...rest } = storedAssignmentsSchema.parse(JSON.parse(text));
     const read = ({ spec, ...others }: z.output<typeof storedAssignmentsList>[number]) => ({
       ...others,
-      spec: readPlainSpec(spec, format),
+      spec: readPlainSpec(spec),
     });
     return { ...rest, assignments: assignments.map(read), leaving: leaving.map(read) };
   } catch (cause) {
-    throw new CodedError('data_dir_corrupt', 'wishes.json', [], cause);
+    throw new CodedError('data_dir_corrupt', 'assignments.json', [], cause);
   }
 }

@@ -12,7 +12,7 @@ const processFor = (architecture: string) => ({
 const variants = [container, processFor('arm64'), processFor('x86_64')];
 
 function sent(id: string, spec: object = { variants }) {
-  return { id, service: 'web', spec: readSpec(spec, 2) };
+  return { id, service: 'web', spec: readSpec(spec) };
 }
 
 function connectedNode(...restored: ConstructorParameters<typeof TestNode>): TestNode {

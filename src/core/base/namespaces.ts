@@ -1,6 +1,6 @@
 /**
  * The full name of a resource is `NAME.NAMESPACE`, such as `db.shop`. In the namespace `default` it
- * is only `NAME`, as in releases without namespaces. The log, the API and the uplink use full names
+ * is only `NAME`. The log, the API and the uplink use full names
  * (ADR 0041).
  *
  * Dots have another meaning in ids and in the keys of objects. So these begin with their namespace:

@@ -12,7 +12,7 @@ const EXPONENT_MAX = 15;
 const CPU_BASE = 10;
 const MEMORY_BASE = 8;
 
-/** `total`: the capacity of the node. Nodes of earlier releases report no load. */
+/** `total`: the capacity of the node. */
 export function readingOfNode(use: NodeUse, total: ResourceVector): Reading {
   return {
     cpuMilli: Math.round((total.cpuMilli * use.cpu) / 100),

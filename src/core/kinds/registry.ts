@@ -33,8 +33,8 @@ export function kindNamed(name: string): ResourceKind | undefined {
 }
 
 /**
- * The resource as a request contains it. An orchestrator of an older release refuses fields that it
- * does not know, so defaults are left out.
+ * The resource as a request contains it. Defaults are omitted, because an orchestrator refuses
+ * fields that it does not know, and may be older than the command line.
  */
 export function encodeResource(resource: Resource): unknown {
   const kind = kindNamed(resource.kind);

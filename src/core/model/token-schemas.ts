@@ -18,6 +18,6 @@ export const createdTokenSchema = z.strictObject({
   id: z.string(),
   /** The token. It cannot be read again. */
   token: z.string(),
-  /** Null: never. Older releases do not send it. */
-  expiresAtMs: z.optional(z.nullable(z.number())),
+  /** Null: never. */
+  expiresAtMs: z.nullable(z.number()),
 });

@@ -11,7 +11,7 @@ const variants = [
   { runtime: 'container', architecture: 'aarch64', image: 'web:1' },
   { runtime: 'vm', architecture: 'amd64', disk: 'web' },
 ];
-const demand = demandOf({ spec: readSpec({ variants }, 2), tieBreaker: '' });
+const demand = demandOf({ spec: readSpec({ variants }), tieBreaker: '' });
 const NAMES = 'variant container/aarch64 or vm/amd64';
 
 const platform = (architecture: string, ...runtimes: string[]) => ({ architecture, runtimes });

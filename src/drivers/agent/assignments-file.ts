@@ -1,4 +1,4 @@
-/** Keeps the desired state of a node on its disk, as the document `wishes.json`. */
+/** Keeps the desired state of a node on its disk, as the document `assignments.json`. */
 import {
   readStoredAssignments,
   type StoredAssignments,
@@ -8,7 +8,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Retries } from '../retries.ts';
 
-const DOCUMENT = 'wishes.json';
+const DOCUMENT = 'assignments.json';
 
 export class AssignmentsFile {
   readonly #store: Store;

@@ -9,7 +9,6 @@ import { type BlobReference, contentsOf } from '../../core/model/spec/artifact.t
 import type { SecretCipher } from '../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { ChildView } from '../../core/model/views/views.ts';
-import { refuseLastAdministrator } from '../../core/orchestrator/access/administrators.ts';
 import { findRefusal } from '../../core/orchestrator/requests/requests.ts';
 import { stateOf } from '../../core/orchestrator/views/views.ts';
 import { clustersWithOwnServices } from '../../features/micro-clouds/core/orchestrator/child-formations.ts';
@@ -82,10 +81,6 @@ export class RequestChecker {
       return this.#checkOwnServices(request.name);
     if (request.type === 'dissolveTopology' && !request.isForced)
       return this.#checkOwnServices(request.name);
-    if (request.type === 'revokeToken') {
-      const { clock, driver } = this.#components;
-      return refuseLastAdministrator(driver.core.state, { token: request.id }, clock.nowMs());
-    }
     if (request.type === 'wakeService') return this.#limitStarts(request.name);
     // One of several replicas can be removed, even the leader: it hands over first.
     const isAlone = this.#components.driver.core.state.replicas.size <= 1;

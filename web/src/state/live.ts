@@ -23,17 +23,9 @@ import { isChosen } from './namespace.ts';
 import { clusterPath } from './router.ts';
 import { readUser, user } from './user.ts';
 
-/** Every release knows them. */
-const BASIC_KINDS = ['service', 'instance', 'child', 'event'] as const;
-const KINDS = [...BASIC_KINDS, 'task', 'topology'] as const;
+const KINDS = ['service', 'instance', 'child', 'event', 'task', 'topology'] as const;
 type WatchedKind = (typeof KINDS)[number];
 type ViewsByName = Map<string, unknown>;
-
-/** Earlier releases omit these fields. The values are those of the schemas of the views. */
-const DEFAULTS: Partial<Record<WatchedKind, object>> = {
-  service: { failedUpdate: null, isCanaryReady: false } satisfies Partial<ServiceView>,
-  instance: { ready: true } satisfies Partial<InstanceView>,
-};
 
 /** Changes within this time are drawn together. */
 const DRAW_MS = 100;
@@ -135,12 +127,12 @@ async function watch(clusters: readonly string[], stopped: AbortSignal): Promise
   const asked = readUser(clusters, signal);
   asked.catch(() => undefined);
   try {
-    for await (const text of readWatch(clusters, signal)) {
+    for await (const text of streamText(`/v1/watch?kind=${KINDS}`, { signal, clusters })) {
       clearTimeout(silenceTimer);
       silenceTimer = expectText();
       for (const { event, data } of parser.push(text)) {
         const { kind, name, view } = data as { kind: WatchedKind; name: string; view?: object };
-        if (event === 'put') views.get(kind)?.set(name, { ...DEFAULTS[kind], ...view });
+        if (event === 'put') views.get(kind)?.set(name, view);
         if (event === 'delete') views.get(kind)?.delete(name);
         if (views.has(kind)) changed.add(kind);
         if (event !== 'synced') continue;
@@ -156,16 +148,6 @@ async function watch(clusters: readonly string[], stopped: AbortSignal): Promise
   } finally {
     clearTimeout(silenceTimer);
     silent.abort();
-  }
-}
-
-/** A cluster of an earlier release refuses kinds that it does not know. */
-async function* readWatch(clusters: readonly string[], signal: AbortSignal): AsyncIterable<string> {
-  try {
-    yield* streamText(`/v1/watch?kind=${KINDS}`, { signal, clusters });
-  } catch (error) {
-    if (toRequestError(error).code !== 'invalid_request') throw error;
-    yield* streamText(`/v1/watch?kind=${BASIC_KINDS}`, { signal, clusters });
   }
 }
 

@@ -338,8 +338,8 @@ describe('without isolation', () => {
     expect(runs(pid)).toBe(false);
   });
 
-  it('an instance of an earlier version is adopted unchanged, and gets its own user at its next start', async () => {
-    // Such a version ran the program as root, in a folder of root.
+  it('an instance without isolation is adopted unchanged, and gets its own user at its next start', async () => {
+    // The program runs as root, in a folder of root.
     await start(
       'a-1',
       'mkdir -p folder; echo old > folder/file; chmod -R go= .; echo $$; exec sleep 1000',

@@ -24,7 +24,7 @@ it.each([
   expect(said.reason.slice(0, 4)).toBe(reason.slice(0, 4));
 });
 
-it('removes invisible characters from a reason, and accepts them from earlier releases', () => {
+it('removes invisible characters from a reason, and accepts a report that has them', () => {
   const reason = 'paid\u202eoN\u2028a\u2029b\u200bc';
   expect(reportedReason(reason)).toBe('paid oN a b c');
   expect(instanceReportSchema.safeParse({ ...report, reason }).success).toBe(true);

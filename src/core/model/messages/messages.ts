@@ -100,17 +100,17 @@ export const instanceReportSchema = z.strictObject({
   /** When this state began, on the child's clock. */
   sinceMs: z.number(),
   exitCode: z.nullable(z.int()),
-  /** It stays in the report after a restart of the instance. Older parents do not know it. */
+  /** It stays in the report after a restart of the instance. */
   lastFailure: z.optional(failureSchema),
   /** The variant that the node has chosen. */
   variant: z.optional(variantNameSchema),
-  /** Set while a RUNNING instance fails its readiness check. Older parents do not know it. */
+  /** Set while a RUNNING instance fails its readiness check. */
   ready: z.optional(z.literal(false)),
   /** Answers `isStaging`: its node has everything that the instance needs to start. */
   isStaged: z.optional(z.literal(true)),
   /**
    * Set by a cluster that has restarted, while the nodes with the instance have not connected. What
-   * it has reported before is still true. Older parents do not know it.
+   * it has reported before is still true.
    */
   isUnheard: z.optional(z.literal(true)),
   /**
@@ -118,11 +118,11 @@ export const instanceReportSchema = z.strictObject({
    * at other sites choose among them.
    */
   readyCopies: z.optional(z.array(instanceId).check(maxItems(limits.listedCopies))),
-  /** For a self-organising service. Older parents do not know it. */
+  /** For a self-organising service. */
   usage: z.optional(instanceUsageSchema),
   /**
    * Set while a cluster replaces the copies of a self-organising service: how often a new one has
-   * failed. Older parents do not know it.
+   * failed.
    */
   updateFailures: z.optional(z.int().check(z.minimum(0))),
   /**
@@ -146,7 +146,7 @@ export const NO_ROOM = 'no room';
 /**
  * Makes a reason valid for a report: one line of limited length. Otherwise the parent would refuse
  * the message and close the link. It also removes invisible characters, which could reverse or hide
- * text in a terminal. A parent accepts them, because nodes of earlier releases send them.
+ * text in a terminal.
  */
 export function reportedReason(reason: string): string {
   const line = reason.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, ' ');
@@ -203,8 +203,7 @@ export const helloSchema = z.strictObject({
   epoch: boundedString(64),
   version,
   /**
-   * The key to which the parent seals secrets: SubjectPublicKeyInfo in DER, in base64. Earlier
-   * releases do not send it.
+   * The key to which the parent seals secrets: SubjectPublicKeyInfo in DER, in base64.
    */
   publicKey: z.optional(boundedString(limits.pemBytes)),
   summary: summarySchema,
@@ -237,7 +236,7 @@ export const reportSchema = z.strictObject({
   sequence: z.int().check(z.minimum(1)),
   /** The version of the desired state that the child has saved and applied. */
   version,
-  /** The interval of its heartbeats, once after each change. Older children do not send it. */
+  /** The interval of its heartbeats, once after each change. */
   heartbeatMs: z.optional(heartbeatMs),
   summary: z.optional(summarySchema),
   changed: z.array(instanceReportSchema).check(maxItems(limits.instances)),
@@ -255,7 +254,7 @@ export const reportSchema = z.strictObject({
   published: z.optional(z.array(closedPortSchema).check(maxItems(limits.closedPorts))),
   publishedAt: z.optional(publishedAddressesSchema),
   volumes: z.optional(volumeReportsSchema),
-  /** From a node, with its first heartbeat after each measurement. Older parents do not know it. */
+  /** From a node, with its first heartbeat after each measurement. */
   use: z.optional(nodeUseSchema),
   /** What its instances use, and a cluster as a whole. As with `use`. */
   readings: z.optional(childReadingsSchema),
@@ -353,8 +352,8 @@ export const downMessageSchema = tolerant(
 export type DownMessage = z.output<typeof downMessageSchema>;
 
 /**
- * The message as JSON. Fields with their default value are omitted, because a child of version 0.1
- * refuses unknown fields.
+ * The message as JSON. Fields with their default value are omitted, which keeps messages
+ * small.
  */
 export function encodeMessage(message: UpMessage | DownMessage): string {
   if (message.type !== 'desired') return JSON.stringify(message);

@@ -17,7 +17,7 @@ export const nodeUseSchema = z.strictObject({
   cpu: percent,
   memory: percent,
   disk: percent,
-  /** The load average of the last minute for each core. Earlier releases do not report it. */
+  /** The load average of the last minute for each core. */
   load: z.optional(z.int().check(z.minimum(0), z.maximum(LOAD_MAX_PERCENT))),
 });
 export type NodeUse = z.output<typeof nodeUseSchema>;

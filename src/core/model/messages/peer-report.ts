@@ -32,7 +32,7 @@ const childReportSchema = z.strictObject({
   /** For each ready instance, how long it has been ready, as the replica observed it. */
   runningForMs: z.record(z.string(), z.number().check(z.minimum(0))),
   heardAgoMs: z.number().check(z.minimum(0)),
-  /** See `Hello`. Earlier releases do not report it, nor what follows. */
+  /** See `Hello`. */
   formation: z.optional(formationReportSchema),
   gossipAddress: z.optional(gossipAddressSchema),
   contents: z.optional(z.array(contentsReportSchema)),

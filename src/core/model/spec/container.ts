@@ -47,10 +47,7 @@ const capabilityList = z._default(
   [],
 );
 
-/**
- * What a container gets of its node. The newer fields have no defaults: tasks are stored with their
- * defaults, and an older replica refuses fields that it does not know.
- */
+/** What a container gets of its node. */
 export const hostAccessFields = {
   mounts: z._default(z.array(mountSchema).check(maxItems(limits.mounts)), []),
   devices: z.optional(z.array(deviceSchema).check(maxItems(limits.mounts))),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { validate } from '../validation.ts';
 import { serviceSchema, serviceSpecSchema } from './service.ts';
-import { readSpec, SPEC_FORMAT, writeSpec } from './stored-spec.ts';
+import { readSpec, writeSpec } from './stored-spec.ts';
 
 const least = { runtime: 'process', command: ['serve'] } as const;
 const ports = [{ name: 'dns', protocol: 'udp' }, { name: 'http' }, { name: 'admin' }] as const;
@@ -15,7 +15,7 @@ test('a check has defaults, which are not stored', () => {
     liveness: { command: ['ok'], interval: 10_000, timeout: 1_000, threshold: 3 },
   });
   expect(writeSpec(spec)).toMatchObject({ health });
-  expect(readSpec(JSON.parse(JSON.stringify(writeSpec(spec))), SPEC_FORMAT)).toEqual(spec);
+  expect(readSpec(JSON.parse(JSON.stringify(writeSpec(spec))))).toEqual(spec);
   expect(writeSpec(serviceSpecSchema.parse(least))).toEqual(least);
 });
 

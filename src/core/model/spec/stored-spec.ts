@@ -10,7 +10,6 @@ import { namespaceNameSchema } from '../names.ts';
 import { instanceBlobSchema } from './artifact.ts';
 import { sealedSecretsSchema } from './secrets.ts';
 import {
-  DEFAULT_MEMORY_BYTES,
   type PlainSpec,
   type ServiceSpec,
   serviceSpecSchema,
@@ -18,16 +17,6 @@ import {
 } from './service.ts';
 import { checkVariants, variantNameSchema } from './variant-schema.ts';
 
-/**
- * The format of stored specs. Data without a format number has format 1.
- *  2: defaults are left out, so an explicit `memory: 64Mi` or `order: start-first` differs from
- *  none.
- */
-export const SPEC_FORMAT = 2;
-
-/** `update.provenAfter` where none was written. */
-const OLD_PROVEN_AFTER_MS = 2_000;
-const NEW_PROVEN_AFTER_MS = 10_000;
 const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSchema.def.options;
 const contents = {
   namespace: z.optional(namespaceNameSchema),
@@ -60,25 +49,13 @@ export function writeSpec(spec: ServiceSpec): unknown {
 }
 
 /** For what a node or a task has stored. Throws also if the spec has variants. */
-export function readPlainSpec(stored: unknown, format?: number): PlainSpec {
-  const spec = readSpec(stored, format);
+export function readPlainSpec(stored: unknown): PlainSpec {
+  const spec = readSpec(stored);
   assert(spec.runtime !== undefined, 'a spec without variants');
   return spec;
 }
 
 /** Throws if the spec is not valid. */
-export function readSpec(stored: unknown, format = 1): ServiceSpec {
-  const spec = tolerant(storedSpecSchema).parse(stored);
-  if (format >= 2) return spec;
-  const { memory, ...resources } = spec.resources;
-  const { order, provenAfter, ...update } = spec.update;
-  return {
-    ...spec,
-    resources: { ...resources, ...(memory !== DEFAULT_MEMORY_BYTES && { memory }) },
-    update: {
-      ...update,
-      ...(order !== 'start-first' && { order }),
-      provenAfter: provenAfter === OLD_PROVEN_AFTER_MS ? NEW_PROVEN_AFTER_MS : provenAfter,
-    },
-  };
+export function readSpec(stored: unknown): ServiceSpec {
+  return tolerant(storedSpecSchema).parse(stored);
 }

@@ -65,7 +65,7 @@ export function explainMisspelt(text: string): string | null {
     : null;
 }
 
-/** Templates of missing labels stay as they are, and so do misspelt ones of earlier releases. */
+/** Templates of missing labels stay as they are. */
 function replaceIn(text: string, scope: 'node' | 'cluster', values: PlaceValues): string {
   return replaceTemplates(text, (template) => {
     if (template.isEscaped) return scope === 'node' ? template.text.slice(1) : template.text;

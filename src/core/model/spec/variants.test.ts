@@ -66,11 +66,11 @@ test.each([
 test('is stored whole', () => {
   const spec = specOf({ variants: [container, vm] });
   expect(writeSpec(spec)).toEqual({ variants: [container, vm] });
-  expect(readSpec(writeSpec(spec), 2)).toEqual(spec);
+  expect(readSpec(writeSpec(spec))).toEqual(spec);
 });
 
 test('a stored variant that no node could read is refused where it comes in', () => {
-  expect(() => readSpec({ variants: [{ runtime: 'container' }] }, 2)).toThrow();
+  expect(() => readSpec({ variants: [{ runtime: 'container' }] })).toThrow();
 });
 
 test('a change of any variant is an update, and a change of a setting is none', () => {

@@ -8,7 +8,7 @@ import { tolerant } from '../compatibility.ts';
 import { validate } from '../validation.ts';
 import { serviceViewSchema } from '../views/views.ts';
 import { API_VERSION, serviceSchema, serviceSpecSchema } from './service.ts';
-import { readSpec, SPEC_FORMAT, writeSpec } from './stored-spec.ts';
+import { readSpec, writeSpec } from './stored-spec.ts';
 import { WITHOUT_BOOT_FILES } from './vm.ts';
 
 function problemsOf(outcome: ReturnType<typeof validate>): readonly string[] {
@@ -48,7 +48,7 @@ describe('the spec of a virtual machine', () => {
     expect(missingContents(state, spec, 'default')).toEqual([
       'a file for spec.disk in artifact site, which is a folder',
     ]);
-    const sent = readSpec(writeSpec(withContents(state, spec, 'default')), SPEC_FORMAT);
+    const sent = readSpec(writeSpec(withContents(state, spec, 'default')));
     expect(sent.blobs?.map(({ path }) => path)).toEqual(['kernel', 'disk']);
     expect(missingContents({ resource: () => undefined }, sent, 'default')).toEqual([]);
   });

@@ -95,7 +95,7 @@ export const decisionRecordSchema = z.strictObject({
   replaces: z.nullable(z.string()),
   /** The idempotency key of the request that caused the decision; null: no request did. */
   request: z.nullable(z.string()),
-  /** null: an older version wrote the log entry, without these facts. */
+  /** Null: the log entry does not contain these facts. */
   seen: z.nullable(seenSchema),
   choice: z.string(),
   ...decidedBySchema.shape,

@@ -10,7 +10,7 @@ export interface LogOptions {
   readonly node?: string | undefined;
 }
 
-/** It omits the options that are not used, because earlier releases refuse unknown ones. */
+/** Omits the options that are not used. */
 export function logsPath(id: string, options: LogOptions): string {
   const query = [`follow=${options.follow}`];
   for (const name of ['tail', 'sinceMs', 'timestamps', 'previous', 'node'] as const) {

@@ -49,12 +49,9 @@ export const serviceViewSchema = z.strictObject({
   updatedAtMs: z.number(),
   spec: shownSpecSchema,
   /** The last update, if it has failed and the service has returned to an earlier version. */
-  failedUpdate: z._default(
-    z.nullable(z.strictObject({ generation: z.int(), reason: z.string() })),
-    null,
-  ),
+  failedUpdate: z.nullable(z.strictObject({ generation: z.int(), reason: z.string() })),
   /** Its update waits for `tendril promote`. */
-  isCanaryReady: z._default(z.boolean(), false),
+  isCanaryReady: z.boolean(),
   /** Where orchestrators have opened its published ports. Missing: it publishes none. */
   openPorts: z.optional(z.array(openPortSchema)),
 });
@@ -107,8 +104,8 @@ export const instanceViewSchema = z.strictObject({
   isBound: z.optional(z.boolean()),
   /** The variant that its node has chosen. Missing: the service has none, or it is unknown. */
   variant: z.optional(z.string()),
-  /** Whether it runs and passes its readiness check. Earlier releases do not say so. */
-  ready: z._default(z.boolean(), true),
+  /** Whether it runs and passes its readiness check. */
+  ready: z.boolean(),
   /** Only while it is ready. */
   endpoints: z.array(endpointSchema),
   restarts: z.int(),

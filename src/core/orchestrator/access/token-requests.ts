@@ -27,11 +27,7 @@ export const createToken: RequestHandler<'createToken'> = (state, request, chang
 export const revokeToken: RequestHandler<'revokeToken'> = (state, { id }, changes, atMs) => {
   const token = state.tokens.get(id);
   if (!token) return refuseRequest('not_found', `token ${id}`);
-  // Releases without users have applied each such entry, and a replay must have the same result.
-  // Without users, only the check before the proposal applies
-  // (src/drivers/orchestrator/request-checker.ts).
-  const hasUsers = state.resourcesOf('User').length > 0;
-  const refusal = hasUsers ? refuseLastAdministrator(state, { token: id }, atMs) : null;
+  const refusal = refuseLastAdministrator(state, { token: id }, atMs);
   if (refusal) return refusal;
   state.tokens.delete(id);
   noteChange(state, token.user, `no longer has token ${id}`, changes);

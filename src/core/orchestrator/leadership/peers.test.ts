@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { sha256 } from '../../../drivers/sha256.ts';
 import { serviceSpecSchema } from '../../model/spec/service.ts';
 import { apply } from '../state/apply.ts';
-import { type Decision } from '../state/commands.ts';
+import type { Decision } from '../state/commands.ts';
 import { OrchestratorState } from '../state/state.ts';
 import { FOUNDED, JOINED, NOBODY, OnDemandReplica, request } from '../testing/on-demand-replica.ts';
 

@@ -39,7 +39,3 @@ it('a round lists what was seen of a candidate once, and is read as it was', () 
   for (const name of ['pi-3', 'pi-4']) expect(text.split(`"name":"${name}"`), name).toHaveLength(2);
   expect(decodeCommand(text)).toMatchObject(ROUND);
 });
-
-it('a round of an older version, in which each decision shows its own, is read as it was', () => {
-  expect(decodeCommand(JSON.stringify(ROUND))).toEqual(ROUND);
-});

@@ -15,7 +15,7 @@ import type { VolumeReport } from '../../model/messages/volume-ids.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import type { PublishedPort } from '../../model/spec/publish.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
-import { readSpec, SPEC_FORMAT, writeSpec } from '../../model/spec/stored-spec.ts';
+import { readSpec, writeSpec } from '../../model/spec/stored-spec.ts';
 import type {
   CandidateFacts,
   ChainLink,
@@ -48,7 +48,7 @@ export type Decision =
       readonly isLive?: true | undefined;
       readonly isStaging?: true | undefined;
       readonly child: string | null;
-      /** Why the child was chosen. Missing in entries of older versions. */
+      /** Why the child was chosen. */
       readonly seen?: PlacementFacts | undefined;
     }
   | {
@@ -142,7 +142,7 @@ export type Command =
       readonly type: 'request';
       readonly request: ClientRequest;
       readonly idempotencyKey?: string | undefined;
-      /** Its sender, for events.  */
+      /** Its sender, for events. */
       readonly actor?: string | undefined;
       /** For the audit trail. Missing if no user has sent the request. */
       readonly audit?: AuditFacts | undefined;
@@ -150,7 +150,7 @@ export type Command =
   | {
       readonly type: 'decide';
       readonly decisions: readonly Decision[];
-      /** Missing in entries from before there were replicas, which means one replica in term 1. */
+      /** Missing: a single replica in term 1. */
       readonly by?: DecidedBy | undefined;
       /** The end of the chain of decision records, as the leader knew it (D4). */
       readonly tip?: ChainLink | undefined;
@@ -189,11 +189,10 @@ export interface LoggedCommand {
   readonly command: Command;
 }
 
-/** An entry as JSON. `format` is that of the specs in it. */
+/** An entry as JSON. */
 interface StoredCommand {
   readonly atMs: number;
   readonly command: Command | StoredDecide;
-  readonly format?: number;
 }
 
 type PlacementFactsWith<T> = Omit<PlacementFacts, 'candidates'> & {
@@ -209,15 +208,13 @@ type StoredDecide = Omit<Decide, 'decisions'> & {
     readonly do: Decision['do'];
     seen?: PlacementFactsWith<CandidateFacts | number> | undefined;
   }[];
-  /** Missing in entries of older versions, whose decisions contain the candidates. */
-  readonly candidates?: readonly CandidateFacts[] | undefined;
+  readonly candidates: readonly CandidateFacts[];
 };
 
 export function encodeCommand(logged: LoggedCommand): string {
   if (logged.command.type !== 'decide')
     return JSON.stringify({
       ...logged,
-      format: SPEC_FORMAT,
       command: withSpecs(logged.command, writeSpec),
     });
   // While a candidate is unchanged, a ranking returns the same object for it (`seenOf`).
@@ -241,11 +238,11 @@ export function encodeCommand(logged: LoggedCommand): string {
 
 /** Decodes an entry. The log has verified its checksum. */
 export function decodeCommand(text: string): LoggedCommand {
-  const { format, ...logged } = JSON.parse(text) as StoredCommand;
+  const logged = JSON.parse(text) as StoredCommand;
   const { command } = logged;
   if (command.type !== 'decide')
-    return { ...logged, command: withSpecs(command, (spec) => readSpec(spec, format)) as Command };
-  if ('candidates' in command && command.candidates) {
+    return { ...logged, command: withSpecs(command, readSpec) as Command };
+  if ('candidates' in command) {
     const { candidates } = command;
     const shown = (one: CandidateFacts | number) =>
       typeof one === 'number' ? must(candidates[one], 'a candidate') : one;

@@ -31,7 +31,7 @@ import type { TokenRecord } from '../../model/messages/membership.ts';
 import type { NodeContents } from '../../model/messages/node-contents.ts';
 import type { PublishedPort } from '../../model/spec/publish.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
-import { readSpec, SPEC_FORMAT, writeSpec } from '../../model/spec/stored-spec.ts';
+import { readSpec, writeSpec } from '../../model/spec/stored-spec.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
 import type { Hash } from './hash-chain.ts';
 import {
@@ -270,7 +270,6 @@ export class OrchestratorState {
 
   toJSON(): unknown {
     return {
-      format: SPEC_FORMAT,
       epoch: this.epoch,
       firstEpoch: this.firstEpoch,
       name: this.name,
@@ -295,7 +294,7 @@ export class OrchestratorState {
         Object.entries(FEATURE_STATE).map(([name, Part]) => [name, this.part(Part)]),
       ),
       instances: [...this.instances.values()],
-      members: [...this.children.values()],
+      children: [...this.children.values()],
       tokens: [...this.tokens.values()],
       replicas: [...this.replicas.values()],
       remembered: [...this.remembered],
@@ -323,19 +322,18 @@ export class OrchestratorState {
     const stored = json as StoredState;
     this.#clear();
     this.epoch = stored.epoch;
-    this.firstEpoch = stored.firstEpoch ?? stored.epoch;
+    this.firstEpoch = stored.firstEpoch;
     this.name = stored.name;
     this.createdAtMs = stored.createdAtMs;
     this.nextNumber = stored.nextNumber;
     this.upstream = stored.upstream;
-    this.parentImageRetentionMs = stored.parentImageRetentionMs ?? null;
-    this.parentPublished = stored.parentPublished ?? [];
+    this.parentImageRetentionMs = stored.parentImageRetentionMs;
+    this.parentPublished = stored.parentPublished;
     for (const service of stored.services) {
       const specs = service.specs.map(
-        ([generation, spec]) => [generation, readSpec(spec, stored.format)] as const,
+        ([generation, spec]) => [generation, readSpec(spec)] as const,
       );
-      const read = (spec: unknown) =>
-        spec === undefined ? undefined : readSpec(spec, stored.format);
+      const read = (spec: unknown) => (spec === undefined ? undefined : readSpec(spec));
       this.addService({
         ...service,
         specs: new Map(specs),
@@ -346,14 +344,13 @@ export class OrchestratorState {
         })),
       });
     }
-    for (const record of stored.resources ?? []) this.putResource(record);
-    for (const contents of stored.parentContents ?? [])
-      this.parentContents.set(contents.id, contents);
+    for (const record of stored.resources) this.putResource(record);
+    for (const contents of stored.parentContents) this.parentContents.set(contents.id, contents);
     for (const [name, Part] of Object.entries(FEATURE_STATE))
       this.part(Part).restore(stored.features[name]);
-    for (const member of stored.members) this.children.set(member.record.name, member);
+    for (const member of stored.children) this.children.set(member.record.name, member);
     for (const token of stored.tokens) this.tokens.set(token.id, token);
-    for (const replica of stored.replicas ?? []) this.replicas.set(replica.id, replica);
+    for (const replica of stored.replicas) this.replicas.set(replica.id, replica);
     for (const [key, answer] of stored.remembered) this.remembered.set(key, answer);
     for (const instance of stored.instances) this.addInstance(instance);
     this.formations.restore(stored.formations);
@@ -363,9 +360,7 @@ export class OrchestratorState {
     this.volumes.ids.restore(stored.volumeIds);
     this.audit.restore(stored.audit);
     this.access.restore(stored.parentAccess);
-    // Older snapshots have no decision records, so the chain begins here.
-    if (stored.decisions) this.decisions.restore(stored.decisions);
-    else this.decisions.begin(this.epoch);
+    this.decisions.restore(stored.decisions);
   }
 
   #clear(): void {

@@ -1,4 +1,4 @@
-/** The replicated state of an orchestrator as JSON, in snapshots. Older ones lack some fields. */
+/** The replicated state of an orchestrator as JSON, in snapshots. */
 
 import type { StoredObjects } from '../../../features/artifacts/core/object-table.ts';
 import type { StoredAudit } from '../../../features/audit/core/audit-trail.ts';
@@ -23,36 +23,34 @@ import type {
 } from './records.ts';
 
 export interface StoredState {
-  /** The format of the specs. */
-  format?: number;
   epoch: string;
-  firstEpoch?: string;
+  firstEpoch: string;
   name: string;
   createdAtMs: number;
   nextNumber: number;
   upstream: ParentVersion | null;
-  parentImageRetentionMs?: number | null;
+  parentImageRetentionMs: number | null;
   services: (Omit<ServiceRecord, 'specs' | 'declared' | 'versions'> & {
     specs: [number, unknown][];
     declared?: unknown;
     versions?: (Omit<VersionRecord, 'declared'> & { declared?: unknown })[];
   })[];
-  resources?: ResourceRecord[];
-  parentContents?: NodeContents[];
-  parentPublished?: readonly PublishedPort[];
-  parentAccess?: AccessEntry[];
+  resources: ResourceRecord[];
+  parentContents: NodeContents[];
+  parentPublished: readonly PublishedPort[];
+  parentAccess: AccessEntry[];
   /** By the names in `src/features/state.ts`. */
   features: Record<string, unknown>;
   instances: InstanceRecord[];
-  members: ChildState[];
+  children: ChildState[];
   tokens: TokenRecord[];
-  replicas?: ReplicaRecord[];
+  replicas: ReplicaRecord[];
   remembered: [string, RememberedRequest['answer']][];
-  formations?: StoredFormations;
-  tasks?: StoredTasks;
-  objects?: StoredObjects;
-  volumes?: ReturnType<VolumeTable['toJSON']>;
-  volumeIds?: StoredVolumeIds;
-  decisions?: StoredChain;
-  audit?: StoredAudit;
+  formations: StoredFormations;
+  tasks: StoredTasks;
+  objects: StoredObjects;
+  volumes: ReturnType<VolumeTable['toJSON']>;
+  volumeIds: StoredVolumeIds;
+  decisions: StoredChain;
+  audit: StoredAudit;
 }

@@ -80,11 +80,11 @@ export class ObjectTable {
     return { lastVersion: this.#lastVersion, objects: [...this.#objects.values()] };
   }
 
-  restore(stored: StoredObjects | undefined): void {
+  restore(stored: StoredObjects): void {
     this.#objects.clear();
     this.#bytes.clear();
-    this.#lastVersion = stored?.lastVersion ?? 0;
-    for (const object of stored?.objects ?? []) {
+    this.#lastVersion = stored.lastVersion;
+    for (const object of stored.objects) {
       this.#count(object.key, object.bytes);
       this.#objects.set(object.key, object);
     }

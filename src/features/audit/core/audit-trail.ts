@@ -115,12 +115,12 @@ export class AuditTrail {
     return { count: this.#count, newest: this.#newest, chains };
   }
 
-  restore(stored: StoredAudit | undefined): void {
+  restore(stored: StoredAudit): void {
     this.#chains.clear();
     this.#length = 0;
-    this.#count = stored?.count ?? 0;
-    this.#newest = stored?.newest ?? '';
-    for (const { name, records, ...ends } of stored?.chains ?? []) {
+    this.#count = stored.count;
+    this.#newest = stored.newest;
+    for (const { name, records, ...ends } of stored.chains) {
       const chain = this.#chainNamed(name, '');
       chain.links.restore(ends, records);
       for (const sealed of records) this.#grow(chain, lengthOf(sealed));

@@ -336,17 +336,17 @@ export class TaskQueue {
     };
   }
 
-  restore(stored: StoredTasks | undefined): void {
+  restore(stored: StoredTasks): void {
     for (const all of [this.runs, this.#waitingParts, this.paused]) all.clear();
     for (const all of [this.leases, this.waiting, this.unplaced, this.#ended]) all.clear();
     this.#oldestEnded = this.#ended.values();
-    this.#works.restore(stored?.works);
-    this.triggers.restore(stored?.triggers);
+    this.#works.restore(stored.works);
+    this.triggers.restore(stored.triggers);
     this.#lastRuns.clear();
     this.#orders.clear();
-    for (const [queue, order] of stored?.orders ?? []) this.#orders.set(queue, order);
-    this.nextRun = stored?.nextRun ?? 1;
-    for (const run of stored?.runs ?? []) {
+    for (const [queue, order] of stored.orders) this.#orders.set(queue, order);
+    this.nextRun = stored.nextRun;
+    for (const run of stored.runs) {
       this.runs.set(run.id, run);
       for (const [index, part] of run.parts.entries()) this.#restorePart({ run, index, part });
       const last = this.#lastRuns.get(run.name);

@@ -62,7 +62,7 @@ export class TaskTriggers {
     }));
   }
 
-  restore(stored: readonly StoredTrigger[] = []): void {
+  restore(stored: readonly StoredTrigger[]): void {
     this.#byTask.clear();
     for (const { handledMs, lastRanMs, succeeded, task } of stored)
       this.#byTask.set(task, { handledMs, lastRanMs, succeeded: new Set(succeeded) });

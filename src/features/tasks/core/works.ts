@@ -1,6 +1,6 @@
 /** What runs execute. Runs with the same work share one record, also in snapshots and messages. */
 import { must } from '../../../core/base/assert.ts';
-import { readPlainSpec, SPEC_FORMAT, writeSpec } from '../../../core/model/spec/stored-spec.ts';
+import { readPlainSpec, writeSpec } from '../../../core/model/spec/stored-spec.ts';
 import type { TaskWork } from './task-messages.ts';
 
 export interface WorkRecord extends TaskWork {
@@ -11,8 +11,6 @@ export interface WorkRecord extends TaskWork {
 
 export interface StoredWorks {
   readonly next: number;
-  /** Of the specs. */
-  readonly format: number;
   readonly works: readonly (Omit<WorkRecord, 'program'> & { readonly program: unknown })[];
 }
 
@@ -58,15 +56,15 @@ export class Works {
       ...work,
       program: writeSpec(work.program),
     }));
-    return { next: this.#next, format: SPEC_FORMAT, works };
+    return { next: this.#next, works };
   }
 
-  restore(stored: StoredWorks | undefined): void {
+  restore(stored: StoredWorks): void {
     this.#works.clear();
     this.#numbers.clear();
-    this.#next = stored?.next ?? 1;
-    for (const { number, program, rules, runs } of stored?.works ?? []) {
-      const work = { number, program: readPlainSpec(program, stored?.format), rules, runs };
+    this.#next = stored.next;
+    for (const { number, program, rules, runs } of stored.works) {
+      const work = { number, program: readPlainSpec(program), rules, runs };
       this.#works.set(number, work);
       this.#numbers.set(textOf(work), number);
     }

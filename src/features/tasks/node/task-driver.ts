@@ -234,7 +234,7 @@ export class TaskDriver {
     for (const { exitCode, id, note: text, running: isRunning } of listed) {
       if (text === undefined) continue;
       const { spec, ...note } = readNote(this.#components.clock, text);
-      if (spec) this.#known.set(id, { spec });
+      this.#known.set(id, { spec });
       const exit = {
         exitCode,
         reason: exitCode === null ? WAS_OFF : `exited with code ${exitCode}`,

@@ -10,8 +10,7 @@ export interface KnownTask {
   readonly spec: Pick<ServiceSpec, 'blobs' | 'sealed'> & Partial<Pick<ServiceSpec, 'objects'>>;
 }
 
-/** An earlier version wrote no `spec`. */
-type StoredNote = TaskNote & Partial<KnownTask>;
+type StoredNote = TaskNote & KnownTask;
 
 /** Notes store wall-clock time, because the monotonic clock restarts with the process. */
 export function writeNote(clock: Clock, note: TaskNote, { spec }: Assignment): string {

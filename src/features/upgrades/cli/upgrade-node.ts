@@ -64,7 +64,7 @@ function moveAfter(error: unknown, upgrade: NodeUpgrade): UpgradeMove {
   if (!(error instanceof CodedError)) throw error;
   if (UNANSWERED.includes(error.code)) return upgrade.unanswered(error.message, performance.now());
   if (error.code === 'not_found' && !upgrade.isRestarting)
-    return { type: 'passedOver', reason: 'its release knows no upgrades; install one by hand' };
+    return { type: 'passedOver', reason: error.message };
   return { type: 'failed', reason: error.message };
 }
 

@@ -5,23 +5,20 @@ import { readSpec, writeSpec } from '../../../core/model/spec/stored-spec.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import { explainMissing, missingContents, resourcesUsedBy, withContents } from './contents.ts';
 
-const declared = readSpec(
-  {
-    variants: [
-      { runtime: 'container', architecture: 'arm64', image: 'own/web', imageLogin: 'login' },
-      { runtime: 'container', image: 'public/web' },
-      { runtime: 'process', command: ['./web'], artifacts: [{ name: 'binary', path: 'web' }] },
-      { runtime: 'vm', kernel: 'linux' },
-    ],
-  },
-  2,
-);
+const declared = readSpec({
+  variants: [
+    { runtime: 'container', architecture: 'arm64', image: 'own/web', imageLogin: 'login' },
+    { runtime: 'container', image: 'public/web' },
+    { runtime: 'process', command: ['./web'], artifacts: [{ name: 'binary', path: 'web' }] },
+    { runtime: 'vm', kernel: 'linux' },
+  ],
+});
 const SPECS = {
   Artifact: { sha256: '0'.repeat(64), bytes: 1, folder: false },
   Secret: { digest: 'd', digests: { username: 'u', password: 'p' }, text: 'sealed' },
 };
 const state = { resource: (kind: string) => ({ spec: Reflect.get(SPECS, kind) }) };
-const received = readSpec(writeSpec(withContents(state, declared, 'default')), 2);
+const received = readSpec(writeSpec(withContents(state, declared, 'default')));
 
 test('the refusal of a missing artifact says how to send it', () => {
   expect(explainMissing('service web', ['artifact linux'])).toContain('tendril artifact put');

@@ -74,9 +74,9 @@ export class VolumeIdTable {
     return { current: [...this.#current], former: [...this.#former] };
   }
 
-  restore(stored: StoredVolumeIds | undefined): void {
-    this.#current = new Map(stored?.current);
-    this.#former = new Map(stored?.former);
+  restore(stored: StoredVolumeIds): void {
+    this.#current = new Map(stored.current);
+    this.#former = new Map(stored.former);
     this.#forParent = null;
   }
 }

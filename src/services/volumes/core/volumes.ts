@@ -98,7 +98,7 @@ export class VolumeTable {
     else this.#sets.delete(set.owner);
   }
 
-  restore(stored: readonly VolumeSet[] = []): void {
+  restore(stored: readonly VolumeSet[]): void {
     this.#sets.clear();
     this.#size = 0;
     for (const set of stored) this.put(set);

@@ -13,8 +13,6 @@ import { isChosen } from '../../state/namespace.ts';
 import { href } from '../../state/router.ts';
 
 const RUNS_SHOWN = 200;
-/** The most that the API returns at once. */
-const PAGE = 1_000;
 export const RUNS_MS = 1_500;
 
 const STATES: Readonly<Record<TaskState, HealthLevel>> = {
@@ -59,23 +57,18 @@ type RunList = { readonly items: readonly RunView[] };
 export function RunTable({ task }: { readonly task?: string }) {
   const ofTask = task === undefined ? '' : `&task=${encodeURIComponent(task)}`;
   const newest = useAnswer<RunList>(`/v1/runs?newest=true&limit=${RUNS_SHOWN}${ofTask}`, RUNS_MS);
-  // A cluster of the previous release refuses the query. It lists runs in alphabetical order.
-  const isRefused = newest.error?.code === 'invalid_request';
-  const all = useAnswer<RunList>(isRefused ? `/v1/runs?limit=${PAGE}` : null, RUNS_MS);
-  const { value, error } = isRefused ? all : newest;
+  const { value, error } = newest;
   if (value === null) return error ? <ErrorNotice error={error} /> : <Loading />;
   const rows = value.items
     .filter(({ id, name }) => (task === undefined ? isChosen(scopeOfRun(id)) : name === task))
     .sort((a, b) => b.createdAtMs - a.createdAtMs)
     .slice(0, RUNS_SHOWN);
-  const isPartial = value.items.length === PAGE;
   return (
     <>
       <Table label="runs" rows={rows} columns={COLUMNS} keyOf={({ id }) => id} />
-      {(isPartial || value.items.length >= RUNS_SHOWN) && (
+      {value.items.length >= RUNS_SHOWN && (
         <p class="muted">
-          These are {isPartial ? 'some of the' : 'the newest'} runs. <code>tendril task get</code>{' '}
-          lists all.
+          These are the newest runs. <code>tendril task get</code> lists all.
         </p>
       )}
     </>

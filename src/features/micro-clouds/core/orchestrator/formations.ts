@@ -189,16 +189,15 @@ export class Formations {
     };
   }
 
-  /** `stored`: undefined in snapshots of earlier releases. */
-  restore(stored: StoredFormations | undefined): void {
-    this.nextNumber = stored?.nextNumber ?? 1;
-    this.own = stored?.own ?? null;
+  restore(stored: StoredFormations): void {
+    this.nextNumber = stored.nextNumber;
+    this.own = stored.own;
     this.#index = null;
     for (const map of [this.#clusters, this.#goals, this.#operations, this.buckets]) map.clear();
-    for (const cluster of stored?.clusters ?? []) this.putCluster(cluster);
-    for (const [topology, goal] of stored?.goals ?? []) this.putGoal(topology, goal);
-    for (const operation of stored?.operations ?? []) this.putOperation(operation);
-    for (const [queue, count] of stored?.buckets ?? []) this.buckets.set(queue, count);
+    for (const cluster of stored.clusters) this.putCluster(cluster);
+    for (const [topology, goal] of stored.goals) this.putGoal(topology, goal);
+    for (const operation of stored.operations) this.putOperation(operation);
+    for (const [queue, count] of stored.buckets) this.buckets.set(queue, count);
   }
 }
 
