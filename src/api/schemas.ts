@@ -5,12 +5,14 @@
  * Bodies are checked strictly, so that a misspelt field is reported. Lists are `{items: [...]}`, so
  * that other fields can be added later.
  */
+
 import * as z from 'zod/mini';
-import { ID_PATTERN, ID_SOURCE, NAME_HINT, NAME_PATTERN } from '../core/base/ids.ts';
+import { ID_PATTERN, NAME_HINT, NAME_PATTERN } from '../core/base/ids.ts';
 import { boundedString, maxItems } from '../core/base/length-checks.ts';
 import { limits } from '../core/base/limits/limits.ts';
 import { FULL_NAME_SOURCE, NAMESPACE_SOURCE } from '../core/base/namespaces.ts';
 import { addressBytes } from '../core/base/networks.ts';
+import { PARENT_KEY_SOURCE } from '../core/base/parent-key.ts';
 import { KINDS } from '../core/kinds/registry.ts';
 import { ERRORS, type ErrorCode } from '../core/model/errors.ts';
 import { labelChangesSchema, labelsSchema } from '../core/model/labels.ts';
@@ -98,7 +100,10 @@ export const runParamsSchema = z.strictObject({ name: runIdSchema });
 export const readNameSchema = z
   .string()
   .check(
-    z.regex(new RegExp(`^(?:${FULL_NAME_SOURCE}|parent:${ID_SOURCE})$`), `a name has ${NAME_HINT}`),
+    z.regex(
+      new RegExp(`^(?:${FULL_NAME_SOURCE}|${PARENT_KEY_SOURCE})$`),
+      `a name has ${NAME_HINT}`,
+    ),
   );
 export const readParamsSchema = z.strictObject({ name: readNameSchema });
 /** `n2` or `garching/n2`, URL-encoded. */

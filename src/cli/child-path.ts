@@ -8,7 +8,6 @@ import type { EventView, InstanceView } from '../core/model/views/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
 import { unlessForbidden } from './api/unless-forbidden.ts';
-import { isOfParent } from './kinds.ts';
 
 interface ChildActivity {
   /** Null: the user may not list them. */
@@ -35,7 +34,7 @@ export async function readAlongPath(
     const rest = path.slice(prefix.length);
     return (await ask(depth, (at) => at.instances()))
       .filter(({ child, node }) => child === rest || node === rest || node.startsWith(`${rest}/`))
-      .filter(({ service }) => depth === 0 || !isOfParent(service))
+      .filter(({ assignment }) => depth === 0 || assignment === undefined)
       .map((one) => ({ ...one, id: prefix + one.id, node: prefix + (one.node || rest) }));
   };
   const [events, ...instances] = await Promise.all([

@@ -1,4 +1,5 @@
 /** `--cluster`, `--all-clusters` and `context add`, with the tree root > eu > munich. */
+
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -6,7 +7,7 @@ import { type ApiRig, connectCluster, connection, startApi } from '../api/testin
 import { ADMIN, VIEWER } from '../api/testing/memory-backend.ts';
 import { saveContext } from './context/config-file.ts';
 import { CliRig } from './testing/cli-rig.ts';
-import { childView, instanceView, serviceView } from './testing/views.ts';
+import { assignedServiceView, childView, instanceView, serviceView } from './testing/views.ts';
 
 let rig: CliRig;
 let eu: ApiRig;
@@ -17,8 +18,8 @@ beforeEach(async () => {
   connectCluster(eu, 'munich', munich);
   rig.backend.putService(serviceView());
   const { spec } = serviceView();
-  for (const name of ['pos', 'parent:web-1'])
-    await munich.backend.submit({ type: 'applyService', name, labels: {}, spec });
+  await munich.backend.submit({ type: 'applyService', name: 'pos', labels: {}, spec });
+  munich.backend.addService(assignedServiceView('web-1'));
 });
 afterEach(() => Promise.all([rig.close(), eu.close(), munich.close()]));
 
@@ -72,7 +73,7 @@ describe('--cluster', () => {
     ['logs web-1.2', 'web-1.2'],
   ])('is suggested after %s', async (words, name) => {
     munich.backend.putInstance('pos-2', 'pos');
-    munich.backend.putInstance('web-1.2', 'parent:web-1');
+    munich.backend.putInstance('web-1.2', 'parent:web-1', 'web-1');
     expect(await rig.run(words)).toMatchObject({
       code: 3,
       stderr: expect.stringContaining(
@@ -117,7 +118,7 @@ describe('get --all-clusters', () => {
 it('describes a node with the instances of each level, and the events of its cluster', async () => {
   munich.backend.putChild('n1', 'node');
   rig.backend.stageInstance(instanceView({ child: 'eu', node: 'eu/munich/n1' }));
-  munich.backend.putInstance('web-1.1.1', 'parent:web-1.1');
+  munich.backend.putInstance('web-1.1.1', 'parent:web-1.1', 'web-1.1');
   munich.backend.putInstance('pos-2', 'pos');
   munich.backend.putEvent('connected', 'node/n1');
   const { stdout } = await rig.run('describe node eu/munich/n1');

@@ -1,7 +1,9 @@
 /** `tendril describe`, with the API of an orchestrator in memory. */
+
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { CliRig } from './testing/cli-rig.ts';
 import {
+  assignedServiceView,
   childView,
   eventView,
   instanceView,
@@ -45,7 +47,7 @@ test('a service is described with the reasons of waiting instances', async () =>
 
 test('a service is described with the events of its instances, also of those that are gone', async () => {
   rig.backend.putService(serviceView());
-  rig.backend.putService(serviceView({ name: 'parent:web-1' }));
+  rig.backend.putService(assignedServiceView('web-1'));
   for (const subject of ['service/web', 'instance/web-1', 'instance/web-1.2', 'instance/web-1-2'])
     rig.backend.stageEvent(eventView({ subject, message: 'has ended' }));
   const told = async (name: string) =>

@@ -44,7 +44,7 @@ export async function describeService(
   ]);
   const { nowMs } = context;
   const failed = service.failedUpdate;
-  const subjects = events.map(({ subject }) => subject).filter((one) => isOfService(one, name));
+  const subjects = events.map(({ subject }) => subject).filter((one) => isOfService(one, service));
   return [
     formatFields([
       ['Name', service.name],

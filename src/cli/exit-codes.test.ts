@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { VIEWER } from '../api/testing/memory-backend.ts';
 import { kindNames } from './kinds.ts';
 import { CliRig } from './testing/cli-rig.ts';
+import { assignedServiceView } from './testing/views.ts';
 
 let rig: CliRig;
 beforeEach(async () => {
@@ -16,6 +17,18 @@ async function ok(words: string, options = {}): Promise<string> {
 }
 
 describe('exit codes and errors', () => {
+  it.each(['scale parent:web-1 0', 'restart parent:web-1', 'delete service parent:web-1'])(
+    '%s is refused, because the parent owns the service',
+    async (words) => {
+      rig.backend.putService(assignedServiceView('web-1'));
+      expect(await rig.run(words)).toMatchObject({
+        code: 4,
+        stderr:
+          'error: Conflict: the parent owns service parent:web-1; change it there\n  hint: Check the current state: tendril describe KIND NAME.\n',
+      });
+    },
+  );
+
   it.each<[string, number, string]>([
     ['gte', 2, "error: unknown command 'gte'\n(Did you mean get?)\n  hint: tendril --help\n"],
     ['get svc --bogus', 2, "error: unknown option '--bogus'\n  hint: tendril get --help\n"],
@@ -79,11 +92,6 @@ describe('exit codes and errors', () => {
       'scale web',
       2,
       'error: The request is not valid: the number of instances is missing: tendril scale web 3\n  hint: tendril scale --help\n',
-    ],
-    [
-      'scale parent:web-1 0',
-      4,
-      'error: Conflict: the parent owns service parent:web-1; change it there\n  hint: Check the current state: tendril describe KIND NAME.\n',
     ],
     [
       'get svc nope',

@@ -6,7 +6,6 @@ import { must } from '../core/base/assert.ts';
 import { nearest } from '../core/base/nearest.ts';
 import type { ResourceKind } from '../core/kinds/kind.ts';
 import { kindNamed, KINDS as RESOURCE_KINDS } from '../core/kinds/registry.ts';
-import { CodedError } from '../core/model/errors.ts';
 import { kindElsewhere } from './foreign-commands.ts';
 
 /** All kinds that `tendril get` lists: the kinds of resources first. */
@@ -127,18 +126,4 @@ export function nameOf(kind: KindName, text: string): string {
   return prefix === kind || prefix === pluralOf(kind) || (SHORT[kind] ?? []).includes(prefix)
     ? text.slice(slash + 1)
     : text;
-}
-
-/** Whether the parent has assigned the service to this cluster. */
-export function isOfParent(service: string): boolean {
-  return service.startsWith('parent:');
-}
-
-/** The name of a service that can be changed here. Throws if the parent owns the service. */
-export function ownService(text: string): string {
-  checkPrefix(text, ['service']);
-  const name = nameOf('service', text);
-  if (isOfParent(name))
-    throw new CodedError('conflict', `the parent owns service ${name}; change it there`);
-  return name;
 }

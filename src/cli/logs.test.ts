@@ -1,7 +1,13 @@
 import { PassThrough, Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { CliRig } from './testing/cli-rig.ts';
-import { decisionRecord, instanceView, serviceView, waitingInstance } from './testing/views.ts';
+import {
+  assignedServiceView,
+  decisionRecord,
+  instanceView,
+  serviceView,
+  waitingInstance,
+} from './testing/views.ts';
 
 let rig: CliRig;
 beforeEach(async () => {
@@ -127,7 +133,7 @@ test('logs SERVICE fails only if it can read no instance', async () => {
 });
 
 test('logs takes a service of the parent by the name that get shows', async () => {
-  rig.backend.putService(serviceView({ name: 'parent:db-9' }));
+  rig.backend.putService(assignedServiceView('db-9'));
   rig.backend.stageInstance(instanceView({ id: 'db-9.8', service: 'parent:db-9' }));
   writing('db-9.8').end('ready\n');
   expect(await rig.run('logs parent:db-9')).toMatchObject({ code: 0, stdout: 'db-9.8 | ready\n' });

@@ -1,14 +1,20 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { nearest } from '../core/base/nearest.ts';
 import { CliRig } from './testing/cli-rig.ts';
-import { childView, decisionRecord, instanceView, serviceView } from './testing/views.ts';
+import {
+  assignedServiceView,
+  childView,
+  decisionRecord,
+  instanceView,
+  serviceView,
+} from './testing/views.ts';
 
 let rig: CliRig;
 beforeAll(async () => {
   rig = await CliRig.open();
   const { backend } = rig;
-  for (const name of ['web', 'api', 'parent:fixed-8', 'parent:api-10'])
-    backend.putService(serviceView({ name }));
+  for (const name of ['web', 'api']) backend.putService(serviceView({ name }));
+  for (const id of ['fixed-8', 'api-10']) backend.putService(assignedServiceView(id));
   backend.stageInstance(instanceView({ id: 'web-7' }));
   backend.stageChild(childView({ name: 'garching', kind: 'cluster' }));
   backend.stageChild(childView({ name: 'shop-12' }));

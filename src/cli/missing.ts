@@ -3,6 +3,7 @@
  * that was replaced, or a typing error.
  */
 
+import { serviceOfId } from '../core/base/ids.ts';
 import { limits } from '../core/base/limits/limits.ts';
 import { namespaceOf, shortName } from '../core/base/namespaces.ts';
 import { nearest } from '../core/base/nearest.ts';
@@ -10,7 +11,7 @@ import { CodedError } from '../core/model/errors.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
 import { HintedError } from './hinted-error.ts';
-import { isOfParent, KINDS, pluralOf } from './kinds.ts';
+import { KINDS, pluralOf } from './kinds.ts';
 
 /** Returns the error with an explanation, or unchanged if there is none. */
 export async function explainMissing(client: ApiClient, error: unknown): Promise<unknown> {
@@ -47,19 +48,22 @@ async function explanation(client: ApiClient, kind: string, name: string): Promi
       name,
     );
   }
-  const services = (await client.services()).map((service) => service.name);
+  const views = await client.services();
+  const services = views.map((service) => service.name);
   if (kind === 'instance' && services.includes(name))
     return `${name} is a service. List its instances: ${client.transport.program} get instances --service ${name}`;
-  const namesake = services.find((one) => one !== name && shortName(one) === shortName(name));
-  if (kind === 'service' && namesake && !isOfParent(namesake))
+  const namesake = views.find(
+    (one) => one.owner === 'user' && one.name !== name && shortName(one.name) === shortName(name),
+  )?.name;
+  if (kind === 'service' && namesake)
     return `${shortName(name)} exists in another namespace. Add: -n ${namespaceOf(namesake)}`;
   const gone = await fateOf(client, name);
   if (gone !== null) return gone;
   // A cluster has one service for each instance of its parent: `parent:web-1` for `web`.
-  const ofParent = services.find((one) =>
-    [one, one.replace(/-[\d.]+$/, '')].includes(`parent:${name}`),
+  const ofParent = views.find(
+    ({ assignment }) => assignment && [assignment, serviceOfId(assignment)].includes(name),
   );
-  if (kind === 'service' && ofParent) return `did you mean ${ofParent}?`;
+  if (kind === 'service' && ofParent) return `did you mean ${ofParent.name}?`;
   const below = await findInClusters(client, name);
   if (below !== null) return below;
   return meant(

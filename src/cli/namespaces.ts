@@ -1,9 +1,16 @@
 /** How the command line reads and shows the names of things that belong to namespaces. */
+
 import { scopeOfInstance, scopeOfName, scopeOfVolume } from '../core/access/scopes.ts';
-import { fullId, fullName, shortId, shortName } from '../core/base/namespaces.ts';
+import {
+  FULL_NAME_PATTERN,
+  fullId,
+  fullName,
+  shortId,
+  shortName,
+} from '../core/base/namespaces.ts';
 import { KINDS } from '../core/kinds/registry.ts';
 import type { ApiTransport } from './api/transport.ts';
-import { isOfParent, type KindName, nameOf } from './kinds.ts';
+import { type KindName, nameOf } from './kinds.ts';
 
 interface NamespacedNames {
   /** `written`: by a user in `namespace`. */
@@ -12,9 +19,11 @@ interface NamespacedNames {
   namespaceOf(full: string): string;
 }
 
+/** A name of another form, such as the key of an assigned service, is complete as it is. */
 const OF_RESOURCES: NamespacedNames = {
-  full: (written, namespace) => (isOfParent(written) ? written : fullName(written, namespace)),
-  short: (full) => (isOfParent(full) ? full : shortName(full)),
+  full: (written, namespace) =>
+    FULL_NAME_PATTERN.test(written) ? fullName(written, namespace) : written,
+  short: (full) => (FULL_NAME_PATTERN.test(full) ? shortName(full) : full),
   namespaceOf: (full) => scopeOfName(full).namespace,
 };
 

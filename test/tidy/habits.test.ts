@@ -88,6 +88,17 @@ test('retired terms stay retired', () => {
   expect(found).toEqual([]);
 });
 
+test('the owner of a service is read from its fields, not from its key', () => {
+  const pathsWith = (pattern: RegExp) =>
+    files
+      .filter(({ path }) => /^(src|web)\//.test(path) && !path.endsWith('.test.ts'))
+      .filter(({ text }) => pattern.test(text.replace(/\/\*[\s\S]*?\*\/|\/\/ .*/g, '')))
+      .map(({ path }) => path);
+  expect(pathsWith(/['`^|>]parent:(?!\s)/)).toEqual(['src/core/base/parent-key.ts']);
+  // Access checks have only a name.
+  expect(pathsWith(/parentKey\(''\)/)).toEqual(['src/core/access/scopes.ts']);
+});
+
 test('every error code can happen', () => {
   const texts = shipped
     .filter(({ path }) => !/^src\/core\/model\/(runtime-)?errors\.ts$/.test(path))

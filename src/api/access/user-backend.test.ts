@@ -152,7 +152,7 @@ describe('requests that go down', () => {
   });
 
   test("a site's own user does not see the parent's namespace of the same name (AC2)", async () => {
-    teams.site.backend.putInstance('team-a_upper-1.1', 'parent:team-a_upper-1');
+    teams.site.backend.putInstance('team-a_upper-1.1', 'parent:team-a_upper-1', 'team-a_upper-1');
     const list = get('/v1/instances');
     expect((await teams.as('local', [], teams.site)(list)).text).not.toContain('upper');
     expect((await teams.as('developer', TO_SITE)(list)).text).toContain('upper');

@@ -191,10 +191,15 @@ export class MemoryBackend implements Backend {
     return () => this.#listeners.delete(listener);
   }
 
-  putInstance(id: string, service: string): void {
+  addService(view: ServiceView): void {
+    this.#services.set(view.name, view);
+  }
+
+  putInstance(id: string, service: string, assignment?: string): void {
     const view: InstanceView = {
       id,
       service,
+      assignment,
       generation: 1,
       state: 'RUNNING',
       ready: true,

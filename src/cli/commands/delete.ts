@@ -12,7 +12,6 @@ import {
   findKind,
   KINDS,
   kindNames,
-  ownService,
   parseReferences,
   pluralOf,
   type Reference,
@@ -20,6 +19,7 @@ import {
 } from '../kinds.ts';
 import { fullNameIn } from '../namespaces.ts';
 import { addExamples, FILES, fileOption, timeoutOption, type WaitFlags } from '../options.ts';
+import { checkOwner } from '../own-service.ts';
 import type { Shell } from '../shell.ts';
 
 interface DeleteFlags extends WaitFlags {
@@ -112,7 +112,7 @@ async function referencesOf(
     const transport = { namespace: await chooseNamespace(shell, called) };
     return references.map(({ kind: of, name }) => ({
       kind: of,
-      name: fullNameIn({ transport }, of, of === 'service' ? ownService(name) : name),
+      name: fullNameIn({ transport }, of, name),
     }));
   }
   if (kind !== undefined)
@@ -169,6 +169,7 @@ async function deleteOne(
   { force = false, ignoreNotFound = false, orphan = false, stop = false }: DeleteFlags,
 ): Promise<void> {
   try {
+    if (kind === 'service') await checkOwner(client, name);
     if (orphan) await client.decideOnTopology(name, 'orphan');
     else if (force || stop) await client.dissolveTopology(name, { force, stop });
     else if (kind === 'volume') await client.deleteVolume(name);

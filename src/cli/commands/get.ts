@@ -8,15 +8,7 @@ import { matches as matchesLabels, type Selector } from '../../core/model/select
 import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { withClient } from '../connect.ts';
-import {
-  isOfParent,
-  KINDS,
-  type KindName,
-  kindNames,
-  parseKind,
-  parseReferences,
-  pluralOf,
-} from '../kinds.ts';
+import { KINDS, type KindName, kindNames, parseKind, parseReferences, pluralOf } from '../kinds.ts';
 import { fullNameIn, namesOfKind } from '../namespaces.ts';
 import { addExamples, addOutputOption, type OutputFormat, selectorOption } from '../options.ts';
 import type { CellContext, Grid } from '../output/columns.ts';
@@ -174,7 +166,7 @@ async function loadEverywhere(
   return answers.flatMap(({ answer, cluster }) =>
     answer
       // The parent lists these itself.
-      .filter(({ name, service }) => cluster === '' || !isOfParent(service ?? name))
+      .filter(({ view }) => cluster === '' || !('assignment' in view && view.assignment))
       .map((entry) => ({ entry, cluster })),
   );
 }

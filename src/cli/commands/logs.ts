@@ -1,7 +1,9 @@
 /** `tendril logs INSTANCE | SERVICE` */
+
 import { once } from 'node:events';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseDurationMs } from '../../core/base/duration.ts';
+import { ID_PATTERN } from '../../core/base/ids.ts';
 import { FULL_NAME_PATTERN } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { InstanceState } from '../../core/model/instance-state.ts';
@@ -12,7 +14,7 @@ import { followLogs } from '../api/follow-logs.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { HintedError } from '../hinted-error.ts';
-import { checkPrefix, isOfParent, nameOf } from '../kinds.ts';
+import { checkPrefix, nameOf } from '../kinds.ts';
 import { fateOf } from '../missing.ts';
 import { fullNameIn } from '../namespaces.ts';
 import { addExamples, wholeNumber } from '../options.ts';
@@ -91,7 +93,8 @@ function parseSince(text: string, nowMs: number): number {
 
 /** null: `written` names a service. */
 async function findInstance(client: ApiClient, written: string): Promise<string | null> {
-  if (nameOf('service', written) !== written || isOfParent(written)) return null;
+  if (nameOf('service', written) !== written) return null;
+  if (!ID_PATTERN.test(nameOf('instance', written))) return null;
   const id = fullNameIn(client, 'instance', written);
   // The id of an instance in a cluster, such as `web-1.2`, is not a valid name of a service.
   const isNamed = nameOf('instance', written) === written && FULL_NAME_PATTERN.test(written);

@@ -1,10 +1,10 @@
 /** `tendril scale SERVICE REPLICAS` */
+
 import type { Command } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
 import { withClient } from '../connect.ts';
-import { ownService } from '../kinds.ts';
-import { fullNameIn } from '../namespaces.ts';
 import { addExamples, addWaitOptions, type WaitFlags } from '../options.ts';
+import { ownService } from '../own-service.ts';
 import type { Shell } from '../shell.ts';
 
 interface ScaleFlags extends WaitFlags {
@@ -40,9 +40,8 @@ export function register(program: Command, shell: Shell): void {
           `the number of instances is missing: tendril scale ${name} ${number || 3}`,
         );
       }
-      const own = ownService(service);
       await withClient(shell, called, async (client) => {
-        const name = fullNameIn(client, 'service', own);
+        const name = await ownService(client, service);
         const { effect } = await client.scale(name, replicas);
         shell.stdout.write(
           `service/${name} ${effect === 'unchanged' ? 'is already ' : ''}scaled to ${replicas}\n`,

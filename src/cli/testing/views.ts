@@ -1,5 +1,6 @@
 /** Examples of views, for tests of the output. */
 
+import { parentKey } from '../../core/base/parent-key.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import type { DecisionRecord } from '../../core/model/views/decisions.ts';
 import type {
@@ -14,6 +15,11 @@ import type {
 export const NOW_MS = Date.UTC(2026, 0, 2, 12);
 
 const MINUTE_MS = 60_000;
+
+/** The service with which a cluster runs this instance of its parent. */
+export function assignedServiceView(assignment: string): ServiceView {
+  return serviceView({ name: parentKey(assignment), owner: 'parent', assignment });
+}
 
 export function serviceView(view: Partial<ServiceView> = {}): ServiceView {
   return {

@@ -5,12 +5,14 @@ import type { ChildKind } from '../../core/model/messages/membership.ts';
 import type { InstanceView, ServiceView, VersionView } from '../../core/model/views/views.ts';
 
 /** Instances that are gone count: their last events say why they have ended. */
-export function isOfService(subject: string, service: string): boolean {
-  const instances = service.startsWith('parent:')
-    ? `instance/${service.slice('parent:'.length)}.`
-    : `instance/${idPrefixOf(service)}-`;
+export function isOfService(
+  subject: string,
+  { assignment, name }: Pick<ServiceView, 'name' | 'assignment'>,
+): boolean {
+  const instances =
+    assignment === undefined ? `instance/${idPrefixOf(name)}-` : `instance/${assignment}.`;
   return (
-    subject === `service/${service}` ||
+    subject === `service/${name}` ||
     (subject.startsWith(instances) && /^\d+$/.test(subject.slice(instances.length)))
   );
 }

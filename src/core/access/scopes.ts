@@ -2,12 +2,18 @@
  * The scope of each thing that belongs to a namespace. It follows from the name or the id alone. So
  * it is the same for a record and its view, and it is still known after the thing is gone.
  */
+
 import { levelOf, splitLevel } from '../base/ids.ts';
 import { namespaceOf, namespaceOfId, namespaceOfKey } from '../base/namespaces.ts';
+import { parentKey } from '../base/parent-key.ts';
 import { ABOVE } from '../model/messages/connections.ts';
 import type { Scope } from './principal.ts';
 
-const OF_PARENT = 'parent:';
+/**
+ * Access is checked before a lookup and after a deletion, when there is no record with an `owner`.
+ * So this module, and no other, reads the id in the key of an assigned service.
+ */
+const OF_PARENT = parentKey('');
 
 /**
  * `name`: the full name of a resource of a kind with namespaces. For a service, the `key` of its

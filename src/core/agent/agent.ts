@@ -56,7 +56,7 @@ export interface AgentInit extends NodeDescription {
   /** The version of tendril, for the parent. */
   readonly software: string;
   /**
-   * Defaults to `PROTOCOL_VERSION`. A program on trial uses the version of its predecessor (UP6).
+   * Defaults to `PROTOCOL_VERSION`. A program on trial uses its predecessor's (UP6).
    */
   readonly protocol?: number | undefined;
   readonly random: Random;

@@ -41,6 +41,11 @@ export function levelOf(instance: string): number {
   return instance.split('.').length - 1;
 }
 
+/** The id of an instance without its numbers: `shop_db` for `shop_db-3.1`. */
+export function serviceOfId(instance: string): string {
+  return instance.replace(/-[\d.]+$/, '');
+}
+
 /** `db.1` is the `db` of the parent, and `db.2` that of the grandparent. */
 export function splitLevel(text: string): { readonly name: string; readonly level: number } {
   const [, name = text, level = '0'] = /^(.+)\.(\d+)$/.exec(text) ?? [];

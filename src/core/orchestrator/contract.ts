@@ -98,7 +98,7 @@ export interface OrchestratorInit {
   readonly epoch: string;
   readonly software: string;
   /**
-   * Defaults to `PROTOCOL_VERSION`. A program on trial uses the version of its predecessor (UP6).
+   * Defaults to `PROTOCOL_VERSION`. A program on trial uses its predecessor's (UP6).
    */
   readonly protocol?: number | undefined;
   /** For services that name them in their environment or files. */

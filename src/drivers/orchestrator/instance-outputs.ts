@@ -5,13 +5,13 @@ import { sleep } from '../../async/sleep.ts';
 import type { Scope } from '../../core/access/principal.ts';
 import { scopeOfInstance, scopeOfRun } from '../../core/access/scopes.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import { parentKey } from '../../core/base/parent-key.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { InstanceRecord } from '../../core/orchestrator/state/records.ts';
 import { instanceToRead } from '../../core/orchestrator/views/views.ts';
 import { outputOn, taskToRead } from '../../features/tasks/core/run-views.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
-import { parentKey } from '../../services/reconcile/core/services.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
 
 /** While a user follows an instance that has no copy, the state is checked this often. */

@@ -2,6 +2,7 @@
  * Checks N1 to N3 of self-organising services (services/self-organising/core/self-organisation.ts)
  * on the state of all orchestrators, whenever one of them has applied an entry of its log.
  */
+import { parentKey } from '../../core/base/parent-key.ts';
 import type { SelfOrganising } from '../../core/model/spec/self-organising.ts';
 import {
   type InstanceRecord,
@@ -9,7 +10,6 @@ import {
   type ServiceRecord,
 } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
-import { parentKey } from '../../services/reconcile/core/services.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { OrchestratorMachine } from '../node-machine.ts';
 

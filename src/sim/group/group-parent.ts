@@ -105,9 +105,9 @@ export class GroupParent {
       }
       return found;
     });
-    const assigned = state.instancesOn(CHILD).map(({ id }) => `parent:${id}`);
-    const services = [...this.#world.checkers.state.services.keys()];
-    const accepted = services.filter((key) => key.startsWith('parent:'));
+    const assigned = state.instancesOn(CHILD).map(({ id }) => id);
+    const services = [...this.#world.checkers.state.services.values()];
+    const accepted = services.flatMap(({ assignment }) => assignment ?? []);
     const [expected, found] = [assigned.sort().join(), accepted.sort().join()];
     if (expected !== found)
       problems.push(`the group was assigned [${expected}], but has [${found}]`);

@@ -37,6 +37,8 @@ export const serviceViewSchema = z.strictObject({
   labels: labelsSchema,
   /** `user`: declared here. `parent`: an instance that the parent has assigned to this cluster. */
   owner: z.enum(['user', 'parent']),
+  /** With the owner `parent`: the id of that instance at the parent. */
+  assignment: z.optional(z.string()),
   /** Counts the changes of the spec. */
   generation: z.int(),
   phase: z.enum(SERVICE_PHASES),
@@ -93,6 +95,8 @@ export type RefusalView = z.output<typeof refusalViewSchema>;
 export const instanceViewSchema = z.strictObject({
   id: z.string(),
   service: z.string(),
+  /** If the parent owns its service: the id of the parent's instance that it runs. */
+  assignment: z.optional(z.string()),
   generation: z.int(),
   state: z.enum(INSTANCE_STATES),
   reason: z.string(),

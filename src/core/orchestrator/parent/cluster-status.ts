@@ -54,6 +54,8 @@ export interface ClusterStatusComponents {
 
 export class ClusterStatus {
   readonly #reports = new Map<string, InstanceReport>();
+  /** The ids in `#reports` by service key, to find the report of a service that is gone. */
+  readonly #assignments = new Map<string, string>();
   readonly #touched = new Set<string>();
   readonly #users: UserContext;
   readonly #tasks: ParentReports;
@@ -157,8 +159,8 @@ export class ClusterStatus {
     }
     if (this.#touched.size === 0) return;
     for (const key of this.#touched) {
-      if (!key.startsWith('parent:')) continue;
       const service = state.services.get(key);
+      if (service?.owner === 'user') continue;
       const spec = service?.specs.get(service.generation);
       const isProgress = spec !== undefined && isForEachPlace(spec);
       if (isProgress && isCollecting) this.#collected.add(key);
@@ -189,11 +191,15 @@ export class ClusterStatus {
   #refresh(key: string, context: ViewContext, settled: boolean): void {
     const service = context.state.services.get(key);
     if (!service) {
-      this.#reports.delete(key.slice('parent:'.length));
+      const id = this.#assignments.get(key);
+      if (id === undefined) return;
+      this.#assignments.delete(key);
+      this.#reports.delete(id);
       this.#revision += 1;
       return;
     }
     const id = assignmentOf(service);
+    this.#assignments.set(key, id);
     const before = this.#reports.get(id);
     const report = upwardReport(service, context, settled);
     const usage = clusterUsage(service, context, this.#users);

@@ -13,12 +13,12 @@ import {
   changeSettings,
   finishService,
   markDeleting,
-  parentKey,
   specOfAssignment,
 } from '../../../services/reconcile/core/services.ts';
 import { recordVolumes, takeKnownVolumes } from '../../../services/volumes/core/volume-ids.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
+import { parentKey } from '../../base/parent-key.ts';
 import type { SentAssignment } from '../../model/messages/messages.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import { clampReplicas, replicasOf } from '../../model/spec/replica-count.ts';
@@ -213,6 +213,7 @@ function applyParentDesired(
         key,
         service: assignment.service,
         owner: 'parent',
+        assignment: assignment.id,
         labels: {},
         spec,
         atMs,

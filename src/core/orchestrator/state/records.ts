@@ -29,13 +29,13 @@ export interface VersionRecord {
 }
 
 export interface ServiceRecord {
-  /**
-   * `web`, or `parent:web-3`: the instance web-3 of the parent, which is a service in this cluster.
-   */
+  /** Unique in this orchestrator: the full name, or the `parentKey` of an assignment. */
   readonly key: string;
   /** The name that the user gave the service, at whatever level. */
   readonly service: string;
   readonly owner: 'user' | 'parent';
+  /** For a service of the parent: the id of the parent's instance that it runs. */
+  readonly assignment?: string | undefined;
   labels: Readonly<Record<string, string>>;
   generation: number;
   /** The desired number of instances. Not the replicas of the orchestrator. */

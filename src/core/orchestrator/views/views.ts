@@ -2,11 +2,11 @@
 
 import type { ScalingStatus } from '../../../features/micro-clouds/core/orchestrator/scaling-watch.ts';
 import type { PublishedPorts } from '../../../services/connections/core/published-ports.ts';
-import { parentKey } from '../../../services/reconcile/core/services.ts';
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
 import { nameOfUser } from '../../access/access-index.ts';
 import { must } from '../../base/assert.ts';
+import { parentKey } from '../../base/parent-key.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
 import { isForEachPlace } from '../../model/spec/replica-count.ts';
@@ -115,9 +115,11 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
   const report = context.observations.reportOf(instance);
   const { state, reason } = stateOf(instance, context);
   const ready = context.observations.isReady(instance);
+  const { assignment, key } = must(context.state.services.get(instance.service), 'service');
   return {
     id: instance.id,
-    service: must(context.state.services.get(instance.service), 'service').key,
+    service: key,
+    assignment,
     generation: instance.generation,
     state,
     reason,

@@ -67,7 +67,8 @@ async function topOf(
   if (typeof top === 'string') return missing(top);
   const instances = top.instances.flatMap((use) => {
     const instance = visible.get(use.id);
-    return instance?.child === name ? { ...use, service: instance.service, node: name } : [];
+    if (instance?.child !== name) return [];
+    return { ...use, service: instance.service, assignment: instance.assignment, node: name };
   });
   return { nodes: [{ name, ...top.machine }], instances, unanswered: [] };
 }
@@ -79,10 +80,12 @@ function inCluster(visible: VisibleInstances, cluster: string, top: TopView): To
     nodes: top.nodes.map((node) => ({ ...node, name: below(node.name) })),
     unanswered: top.unanswered.map((other) => ({ ...other, name: below(other.name) })),
     instances: top.instances.map((use) => {
-      const own = visible.get(/^parent:(.*)$/.exec(use.service)?.[1] ?? '');
-      const { id, service } =
-        own?.child === cluster ? own : { id: below(use.id), service: below(use.service) };
-      return { ...use, id, service, node: below(use.node) };
+      const own = visible.get(use.assignment ?? '');
+      const { assignment, id, service } =
+        own?.child === cluster
+          ? own
+          : { id: below(use.id), service: below(use.service), assignment: undefined };
+      return { ...use, id, service, assignment, node: below(use.node) };
     }),
   };
 }

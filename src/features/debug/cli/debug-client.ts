@@ -4,7 +4,8 @@ import { isErrorCode } from '../../../cli/api/failures.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { Exit } from '../../../cli/exit-codes.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
-import { fullId, fullName } from '../../../core/base/namespaces.ts';
+import { ID_PATTERN } from '../../../core/base/ids.ts';
+import { FULL_NAME_PATTERN, fullId, fullName } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
   controlFrame,
@@ -114,7 +115,8 @@ async function withFullKind(target: string): Promise<string> {
 /** Without a kind, a name that ends with a number is taken for an instance. */
 function inNamespace(target: string, namespace: string): string {
   const [, kind = '', name = ''] = /^(instance\/|service\/)?(.*)$/s.exec(target) ?? [];
-  if (name.startsWith('parent:')) return target;
+  // A name of another form, such as the key of an assigned service, is complete as it is.
+  if (!ID_PATTERN.test(name) && !FULL_NAME_PATTERN.test(name)) return target;
   const isInstance = kind === '' ? /-\d+(\.\d+)*$/.test(name) : kind === 'instance/';
   return kind + (isInstance ? fullId(name, namespace) : fullName(name, namespace));
 }

@@ -1,4 +1,5 @@
 /** `tendril top [instances | nodes] [NAME]`, and `tendril top --history [KIND] [NAME]` */
+
 import { type Command, InvalidArgumentError } from 'commander';
 import { accept } from '../../../cli/api/accept.ts';
 import { cellContext } from '../../../cli/commands/get.ts';
@@ -11,6 +12,7 @@ import { type Column, gridOf } from '../../../cli/output/columns.ts';
 import { formatReadings } from '../../../cli/output/readings.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
+import { serviceOfId } from '../../../core/base/ids.ts';
 import { fullName, namespaceOfId, shortId, shortName } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { READINGS_PATH, readingsViewSchema } from '../../../core/model/views/readings-view.ts';
@@ -25,9 +27,6 @@ interface TopFlags {
   readonly history?: true;
   readonly allNamespaces?: true;
 }
-
-/** In a cluster, each instance of the parent's service is a service: `parent:web-3`. */
-const OF_PARENT = /^parent:(.*)-[\d.]+$/;
 
 const instanceColumns: readonly Column<TopView['instances'][number]>[] = [
   { head: 'NAME', cell: (use) => use.id },
@@ -107,11 +106,11 @@ export function register(program: Command, shell: Shell): void {
 
 /** The names that select an instance. None if it is outside of `namespace`. */
 function namesOf(
-  { id, node, service }: TopView['instances'][number],
+  { assignment, id, node, service }: TopView['instances'][number],
   namespace: string | null,
 ): string[] {
   if (namespace !== null && namespaceOfId(id) !== namespace) return [];
-  const short = shortName(shortId(service.replace(OF_PARENT, '$1')));
+  const short = shortName(shortId(assignment === undefined ? service : serviceOfId(assignment)));
   return [id, shortId(id), node, service, short];
 }
 

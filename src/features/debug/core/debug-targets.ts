@@ -1,10 +1,11 @@
 /** Chooses the instance for a debug session (ADR 0033). */
+
 import type { Scope } from '../../../core/access/principal.ts';
 import { scopeOfInstance, scopeOfName } from '../../../core/access/scopes.ts';
+import { parentKey } from '../../../core/base/parent-key.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import { instanceView, type ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { parentKey } from '../../../services/reconcile/core/services.ts';
 
 export interface DebugTarget {
   readonly instance: string;

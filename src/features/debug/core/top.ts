@@ -21,7 +21,14 @@ export type NodeTop = z.output<typeof nodeTopSchema>;
 export const topViewSchema = z.strictObject({
   nodes: z.array(z.strictObject({ name: z.string(), ...machine })),
   instances: z.array(
-    z.strictObject({ id: z.string(), service: z.string(), node: z.string(), ...use }),
+    z.strictObject({
+      id: z.string(),
+      service: z.string(),
+      /** See `InstanceView`. */
+      assignment: z.optional(z.string()),
+      node: z.string(),
+      ...use,
+    }),
   ),
   /** Nodes and clusters that are missing, and why. */
   unanswered: z.array(z.strictObject({ name: z.string(), reason: z.string() })),

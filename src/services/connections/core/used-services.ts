@@ -9,6 +9,7 @@
 import { levelOf } from '../../../core/base/ids.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
+import { parentKey } from '../../../core/base/parent-key.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
   ABOVE,
@@ -22,7 +23,7 @@ import { isSilent } from '../../../core/orchestrator/children/failure-detection.
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { assignmentOf, parentKey } from '../../reconcile/core/services.ts';
+import { assignmentOf } from '../../reconcile/core/services.ts';
 import { instancesOfOwnSite, isAtSiteOf, isNode, staysInSite } from './site-scope.ts';
 
 /** Who uses which service. */

@@ -3,10 +3,11 @@
  *
  *  LM4. Only the source reaches the target of a migration.
  */
+import { parentKey } from '../../../core/base/parent-key.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { assignmentOf, parentKey } from '../../reconcile/core/services.ts';
+import { assignmentOf } from '../../reconcile/core/services.ts';
 
 /** The successor, or else the id that the parent has for the source. Throws `not_found`. */
 export function routeFromSource(

@@ -348,11 +348,9 @@ export class ServicePlan {
   }
 
   #nextInstance(): { readonly id: string; readonly number: number } {
-    const { key } = this.service;
+    const { assignment, key } = this.service;
     const number = this.context.nextNumber();
-    const prefix = key.startsWith('parent:')
-      ? `${key.slice('parent:'.length)}.`
-      : `${idPrefixOf(key)}-`;
+    const prefix = assignment === undefined ? `${idPrefixOf(key)}-` : `${assignment}.`;
     return { id: `${prefix}${number}`, number };
   }
 

@@ -18,33 +18,30 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { addVersion, dropUnusedSpecs, presentVersion } from '../../rollouts/core/versions.ts';
 import { withContents } from './contents.ts';
 
-export function parentKey(assignmentId: string): string {
-  return `parent:${assignmentId}`;
-}
-
 /** A cluster runs one instance for each assignment, or one for each of its places. */
 export function specOfAssignment(spec: ServiceSpec): ServiceSpec {
   return typeof spec.replicas === 'string' ? spec : { ...spec, replicas: 1 };
 }
 
-/** The id that the parent uses for its instance. */
+/** The id that the parent uses for its instance. Throws for a service of a user. */
 export function assignmentOf(service: ServiceRecord): string {
-  return service.key.slice('parent:'.length);
+  return must(service.assignment, `the assignment of ${service.key}`);
 }
 
 export function addService(
   state: OrchestratorState,
-  init: Pick<ServiceRecord, 'key' | 'service' | 'owner' | 'labels'> & {
+  init: Pick<ServiceRecord, 'key' | 'service' | 'owner' | 'assignment' | 'labels'> & {
     spec: ServiceSpec;
     atMs: number;
   },
 ): ServiceRecord {
-  const { key, service, owner, labels, spec: declared, atMs } = init;
+  const { key, service, owner, assignment, labels, spec: declared, atMs } = init;
   const spec = withContents(state, declared, namespaceOf(service));
   const added: ServiceRecord = {
     key,
     service,
     owner,
+    assignment,
     labels,
     generation: 1,
     replicas: replicasOf(spec),

@@ -1,11 +1,11 @@
 /** What `restart`, `rollback` and `promote` share: each changes the version of a service. */
+
 import type { Command } from 'commander';
 import type { ApplyOutcome } from '../../../api/schemas.ts';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { withClient } from '../../../cli/connect.ts';
-import { ownService } from '../../../cli/kinds.ts';
-import { fullNameIn } from '../../../cli/namespaces.ts';
 import type { WaitFlags } from '../../../cli/options.ts';
+import { ownService } from '../../../cli/own-service.ts';
 import type { Shell } from '../../../cli/shell.ts';
 
 /** `changed`: completes `service/web ...` if the request has changed something. */
@@ -16,9 +16,8 @@ export async function updateService(
   changed: string | ((client: ApiClient, name: string) => Promise<string>),
   send: (client: ApiClient, name: string) => Promise<ApplyOutcome>,
 ): Promise<void> {
-  const own = ownService(service);
   await withClient(shell, command, async (client) => {
-    const name = fullNameIn(client, 'service', own);
+    const name = await ownService(client, service);
     const { effect } = await send(client, name);
     const message = typeof changed === 'string' ? changed : await changed(client, name);
     shell.stdout.write(`service/${name} ${effect === 'unchanged' ? effect : message}\n`);

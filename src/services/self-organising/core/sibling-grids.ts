@@ -4,14 +4,15 @@
  * does not grow with their number. Nothing is sent while nothing changes, and loads that change are
  * sent seldom.
  */
+
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { parentKey } from '../../../core/base/parent-key.ts';
 import { mergeGrids } from '../../../core/capacity/grid.ts';
 import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
 import type { CapacityGrid } from '../../../core/model/spec/self-organising.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import { parentKey } from '../../reconcile/core/services.ts';
 import { gridOfInstance, hasRoom } from './destinations.ts';
 
 /**

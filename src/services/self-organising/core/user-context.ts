@@ -3,9 +3,9 @@
  * children: where users are, the instances at sibling clusters, and the users for whom no better
  * instance was found. None of it is written to the log.
  */
+import { parentKey } from '../../../core/base/parent-key.ts';
 import type { CapacityGrid, UsersOfNetwork } from '../../../core/model/spec/self-organising.ts';
 import type { Position } from '../../../core/model/spec/service.ts';
-import { parentKey } from '../../reconcile/core/services.ts';
 
 export class UserContext {
   readonly positionOf: (network: string) => Position | null;

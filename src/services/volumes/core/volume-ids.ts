@@ -266,6 +266,7 @@ export function takeKnownVolumes(
 
 /** In a cluster: the volumes that the parent expects here, and that no node has used or found. */
 function findAbsent(state: OrchestratorState, service: ServiceRecord): string[] {
+  if (service.owner === 'user') return [];
   const expected = service.knownVolumes?.filter(({ isLost }) => !isLost) ?? [];
   const owner = volumeOwner(`${assignmentOf(service)}.0`, service.service);
   return [...new Set(expected.map(({ name }) => name))].filter(

@@ -139,8 +139,8 @@ export function usedVolumesOf(
   return hasImageVolumes(state, service, spec) ? [...names, IMAGE_VOLUMES] : names;
 }
 
-function ownerOfService({ key, owner, service }: ServiceRecord): string {
-  return owner === 'user' ? service : volumeOwner(`${key.slice('parent:'.length)}.0`, service);
+function ownerOfService({ assignment, service }: ServiceRecord): string {
+  return assignment === undefined ? service : volumeOwner(`${assignment}.0`, service);
 }
 
 export function ownerOf(

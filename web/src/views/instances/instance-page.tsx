@@ -1,6 +1,8 @@
 /** One instance with its output. The page stays of use when the instance has ended. */
+
 import { formatEndpoint, isOfService } from '../../../../src/cli/texts/services.ts';
 import { namespaceOfId } from '../../../../src/core/base/namespaces.ts';
+import { parentKey } from '../../../../src/core/base/parent-key.ts';
 import type { InstanceView } from '../../../../src/core/model/views/views.ts';
 import { Command } from '../../actions/command.tsx';
 import { InstanceActions } from '../../actions/instance-actions.tsx';
@@ -56,7 +58,7 @@ function Present({ instance }: { readonly instance: InstanceView }) {
     Version: instance.generation,
     Node: child === null ? 'none yet' : <a href={placeHref(instance)}>{placeOf(instance)}</a>,
     'In its cluster': child !== null && child !== node && (
-      <a href={href('services', `parent:${id}`, [child])}>parent:{id}</a>
+      <a href={href('services', parentKey(id), [child])}>{parentKey(id)}</a>
     ),
     ...Object.fromEntries(
       endpoints.map((endpoint) => [`Port ${endpoint.name}`, formatEndpoint(endpoint)]),
@@ -90,7 +92,7 @@ function Present({ instance }: { readonly instance: InstanceView }) {
 }
 
 function Ended({ id }: { readonly id: string }) {
-  const service = services.value.find(({ name }) => isOfService(`instance/${id}`, name));
+  const service = services.value.find((one) => isOfService(`instance/${id}`, one));
   const facts = {
     Service: service ? <a href={href('services', service.name)}>{service.name}</a> : 'deleted',
     Successor: successorLink(id),

@@ -64,7 +64,7 @@ export function ServicePage({ name }: { readonly name: string }) {
       </Section>
       <Usage path={`/v1/readings/services/${encodeURIComponent(name)}`} />
       <Section title="Events">
-        <EventTable events={events.value.filter(({ subject }) => isOfService(subject, name))} />
+        <EventTable events={events.value.filter(({ subject }) => isOfService(subject, service))} />
       </Section>
     </Page>
   );
@@ -76,13 +76,13 @@ interface ServiceNoticesProps {
 }
 
 function ServiceNotices({ service, instances }: ServiceNoticesProps) {
-  const { name, owner, reason, failedUpdate } = service;
+  const { assignment = '', owner, reason, failedUpdate } = service;
   const isExplained = instances.some((one) => isUnplaced(one) && one.reason === reason);
   const { health } = serviceCondition(service);
   // For example, it runs, but a published port cannot be opened.
   const isAmiss = health === 'good' && service.wanted > 0;
   const above = clusterPath.value.slice(0, -1);
-  const atParent = { clusters: above, view: 'instances', name: name.slice('parent:'.length) };
+  const atParent = { clusters: above, view: 'instances', name: assignment };
   return (
     <>
       {reason !== '' && !isExplained && (

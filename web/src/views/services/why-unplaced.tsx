@@ -1,4 +1,5 @@
 /** Says why instances have no node, and what the user can do. */
+import { parentKey } from '../../../../src/core/base/parent-key.ts';
 import type { InstanceView } from '../../../../src/core/model/views/views.ts';
 import { Age } from '../../components/age.tsx';
 import { Notice } from '../../components/states.tsx';
@@ -62,7 +63,7 @@ function Explanation({ instance }: { readonly instance: InstanceView }) {
       ))}
       {child !== null && instance.node === '' && (
         <p>
-          <a href={href('services', `parent:${id}`, [child])}>See why {child} has no node for it</a>
+          <a href={href('services', parentKey(id), [child])}>See why {child} has no node for it</a>
         </p>
       )}
       {child === null && children.value.length === 0 && (

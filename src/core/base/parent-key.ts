@@ -1,0 +1,13 @@
+/**
+ * A cluster runs each assignment from its parent as a service, under a key that no user can
+ * declare. The key is only an identifier: records and views have `owner` and `assignment`.
+ */
+import { ID_SOURCE } from './ids.ts';
+
+/** `parent:web-3` for the parent's instance `web-3`. */
+export function parentKey(assignment: string): string {
+  return `parent:${assignment}`;
+}
+
+/** For use in patterns. */
+export const PARENT_KEY_SOURCE = parentKey(ID_SOURCE);
