@@ -280,20 +280,37 @@ function stateOfPlaces(
   const first = unready.find(isPresent) ?? unready[0];
   if (!first) {
     const deferred = here.find((one) => !isDone(one)) ?? (here.length === 0 ? kept[0] : undefined);
-    const done = { state: 'RUNNING', reason: '', endpoints, restarts: 0 } as const;
+    const reason = describeWarnings(here, context);
+    const done = { state: 'RUNNING', reason, endpoints, restarts: 0 } as const;
     return deferred ? { ...done, ...stateOfDeferred(deferred, kept, isPresent, context) } : done;
   }
   const problem = stateOf(first, context).reason;
   const report = observations.reportOf(first);
   const { length: count } = active.filter(({ id }) => state.successorOf(id) === null);
-  const said = `${active.length - unready.length} of ${count} instances are ready`;
+  const progress = `${active.length - unready.length} of ${count} instances are ready`;
+  // The cause comes first, because tables show only the start of a reason.
+  const ofSeveral = problem ? `${problem} (${first.id}; ${progress})` : progress;
   return {
     state: report?.state === 'FAILED' ? 'FAILED' : 'STARTING',
-    reason: reportedReason(problem ? `${said}; ${first.id}: ${problem}` : said),
+    reason: reportedReason(count > 1 ? ofSeveral : problem),
     endpoints,
     // The parent takes back a version whose instances fail again and again.
     restarts: report?.restarts ?? 0,
   };
+}
+
+const WARNINGS_SHOWN = 5;
+
+/** The distinct warnings of running instances, such as their disk use. Empty if there are none. */
+function describeWarnings(instances: readonly InstanceRecord[], context: ViewContext): string {
+  const warnings = new Map<string, string>();
+  for (const instance of instances) {
+    const reason = context.observations.reportOf(instance)?.reason;
+    if (!reason || warnings.has(reason)) continue;
+    warnings.set(reason, instances.length > 1 ? `${reason} (${instance.id})` : reason);
+    if (warnings.size === WARNINGS_SHOWN) break;
+  }
+  return reportedReason([...warnings.values()].join('; '));
 }
 
 function stateWithoutInstances(spec: ServiceSpec, context: ViewContext): PlacesReport {

@@ -215,7 +215,7 @@ describe('an update of clusters', () => {
     const site = updating();
     site.pass(61_000, ...clusters);
     expect(versionsOf(site)).toEqual(['1', '1', '1']);
-    expect(viewOf(site).failedUpdate?.reason).toContain('no answer');
+    expect(viewOf(site).failedUpdate?.reason).toMatch(/^web-\d+ on a was not ready.*no answer/);
   });
 });
 
@@ -285,4 +285,51 @@ test('a cluster runs an assignment for each place on all of its nodes', () => {
   });
   site.obey('n2');
   expect(site.reportToParent('web-7')?.state).toBe('RUNNING');
+});
+
+describe('the reason that a site reports for a per-node service', () => {
+  const warning = 'disk use exceeds resources.disk (1Gi)';
+
+  function siteWith(...nodes: readonly string[]): TestOrchestrator {
+    const site = new TestOrchestrator();
+    for (const node of nodes) site.node(node);
+    const spec = { runtime: 'process', command: ['web'], replicas: 'per-node' };
+    site.fromParent({ id: 'web-7', service: 'web', spec: serviceSpecSchema.parse(spec) });
+    site.obey(...nodes);
+    return site;
+  }
+
+  test('has the warning of a running instance while it lasts', () => {
+    const site = siteWith('n1');
+    site.report('n1', [reportOf('web-7.1', 'RUNNING', warning)]);
+    expect(site.reportToParent('web-7')).toMatchObject({ state: 'RUNNING', reason: warning });
+    site.report('n1', [reportOf('web-7.1', 'RUNNING')]);
+    expect(site.reportToParent('web-7')?.reason).toBe('');
+  });
+
+  test('has the warnings of several nodes', () => {
+    const site = siteWith('n1', 'n2');
+    site.report('n1', [reportOf('web-7.1', 'RUNNING', 'killed, restarted')]);
+    site.report('n2', [reportOf('web-7.2', 'RUNNING', warning)]);
+    expect(site.reportToParent('web-7')?.reason).toBe(
+      `killed, restarted (web-7.1); ${warning} (web-7.2)`,
+    );
+  });
+
+  test.each([
+    [['n1'], 'A volume is missing'],
+    [['n1', 'n2'], 'A volume is missing (web-7.1; 1 of 2 instances are ready)'],
+  ])('starts with the cause of a failure on %j', (nodes, reason) => {
+    const site = siteWith(...nodes);
+    site.report('n1', [reportOf('web-7.1', 'FAILED', 'A volume is missing')]);
+    expect(site.reportToParent('web-7')).toMatchObject({ state: 'FAILED', reason });
+  });
+});
+
+test('a reason that starts with the name of its site does not repeat the name', () => {
+  const site = new TestOrchestrator();
+  site.cluster('ulm', ['x']);
+  site.request(web({ replicas: 'per-cluster' }));
+  site.report('ulm', [reportOf('web-1', 'STARTING', 'ulm is cordoned')]);
+  expect(viewOf(site).reason).toBe('not ready: ulm; ulm is cordoned');
 });

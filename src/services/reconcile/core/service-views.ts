@@ -218,6 +218,7 @@ function listPlaces(instances: readonly InstanceRecord[], context: ViewContext):
     if (child !== null && !context.observations.hasSession(child))
       return `${listed}; ${child} is not connected`;
     const { reason } = stateOf(instance, context);
+    if (reason.startsWith(`${names[at]} `)) return `${listed}; ${reason}`;
     if (reason !== '') return `${listed}; ${names[at]}: ${reason}`;
   }
   return listed;

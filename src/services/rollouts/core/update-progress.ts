@@ -111,9 +111,12 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
   const isCrashing = failures >= FAILED_STARTS_MAX;
   if (!isCrashing && (waitsMs <= limitMs || plan.isProven(instance))) return null;
   const problem = problemOf(instance);
+  const subject = instance.place
+    ? `${instance.id} on ${instance.child ?? instance.place}`
+    : instance.id;
   const said = isCrashing
-    ? `${instance.id} has failed ${failures} times`
-    : `${instance.id} was not ready for ${Math.round(deadline / 1000)} s`;
+    ? `${subject} has failed ${failures} times`
+    : `${subject} was not ready for ${Math.round(deadline / 1000)} s`;
   return problem === '' ? said : `${said}: ${problem}`;
 }
 
