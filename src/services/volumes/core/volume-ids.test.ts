@@ -288,6 +288,21 @@ test('a site places no instance until a node has the volume that the parent expe
   ]);
 });
 
+test.each(['reinstalled', 'reported missing'])(
+  'a site gives its own name for a volume of the parent: %s',
+  (how) => {
+    const { site } = reinstalledSite();
+    if (how === 'reported missing') {
+      report(site, 'n1', data(X, 'present', 'db.1/data'));
+      expect(site.request(accept)).toMatchObject({ error: { what: 'missing volume db/data' } });
+      report(site, 'n1', data(X, 'missing', 'db.1/data'));
+    }
+    expect(site.request(accept)).toMatchObject({
+      error: { code: 'not_found', what: expect.stringMatching(/accept-loss db\.1\/data$/) },
+    });
+  },
+);
+
 test.each(['parent', 'site'])('the loss of that volume can be accepted at the %s', (where) => {
   const { assigned, placed, site } = reinstalledSite();
   if (where === 'site') site.request({ ...accept, owner: 'db.1' });

@@ -218,6 +218,26 @@ function markLost(
     changes.event(`volume/${name}`, `its loss on ${child} is accepted`, 'warning');
 }
 
+/**
+ * The reason of a failed instance names its volume as the root does, so a user who copies that
+ * command at a site needs the site's name for the volume.
+ */
+function describeNotMissing(
+  state: OrchestratorState,
+  owner: string,
+  name: string,
+  child: string | undefined,
+): string {
+  const what = `missing volume ${owner}/${name}${child ? ` on ${child}` : ''}`;
+  for (const service of state.servicesOfParent(owner)) {
+    const volume = `${volumeOwner(`${assignmentOf(service)}.0`, service.service)}/${name}`;
+    const isMissing = state.volumes.ids.named(volume).some((one) => one.state === 'missing');
+    if (isMissing || findAbsent(state, service).includes(name))
+      return `${what}; at this site, use: tendril volume accept-loss ${volume}`;
+  }
+  return what;
+}
+
 export const acceptVolumeLoss: RequestHandler<'acceptVolumeLoss'> = (state, request, changes) => {
   const { child, name, owner } = request;
   const volume = `${owner}/${name}`;
@@ -241,7 +261,7 @@ export const acceptVolumeLoss: RequestHandler<'acceptVolumeLoss'> = (state, requ
   if (missing === undefined && waiting.length === 0)
     return childrenWhere('lost').length > 0
       ? ok({ effect: 'unchanged', name: volume })
-      : refuseRequest('not_found', `missing volume ${volume}${child ? ` on ${child}` : ''}`);
+      : refuseRequest('not_found', describeNotMissing(state, owner, name, child));
   if (missing !== undefined) markLost(state, missing, (one) => one.name === volume, changes);
   for (const service of servicesOf(state, owner)) {
     service.knownVolumes &&= service.knownVolumes.filter((one) => one.name !== name);

@@ -80,7 +80,11 @@ export function whyKept(
       .instancesOf(service.key)
       .filter((one) => usedVolumesOf(state, service.key, state.specOf(one)).includes(name));
     const user = users.find((one) => one.child === child);
-    if (user) return `volume ${owner}/${name} on ${child} is used by ${user.id}`;
+    if (user) {
+      const isStopping = service.deleting || user.leaving !== null;
+      const next = isStopping ? 'wait until it has stopped' : 'delete its service first';
+      return `volume ${owner}/${name} on ${child} is used by ${user.id}; ${next}`;
+    }
     // A service that was applied meanwhile waits for the end of the deletion.
     if (state.volumes.isDeleting(owner, name, child)) continue;
     const spec = service.specs.get(service.generation);

@@ -144,7 +144,10 @@ test('a volume is deleted only if nothing needs it, and a removed node takes its
   const [home] = homeOf(site);
   const deletion = { type: 'deleteVolume', owner: 'db', name: 'data', child: home } as const;
   expect(site.request(deletion)).toMatchObject({
-    error: { code: 'conflict', what: `volume db/data on ${home} is used by db-1` },
+    error: {
+      code: 'conflict',
+      what: `volume db/data on ${home} is used by db-1; delete its service first`,
+    },
   });
   site.request({ type: 'deleteService', name: 'db' });
   site.obey(...NODES);
