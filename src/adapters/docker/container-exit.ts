@@ -39,6 +39,12 @@ export function startRefusal(message: string): CodedError {
     const [path, problem] = device.slice(1);
     return new CodedError('node_unsuitable', `device ${path}: ${problem}`);
   }
+  const [, source] = /bind source path does not exist: (.+)/.exec(message) ?? [];
+  if (source !== undefined)
+    return new CodedError(
+      'runtime_failed',
+      `${source} does not exist on the node; mount its disk, or create it if the service is new`,
+    );
   return new CodedError('runtime_failed', message);
 }
 

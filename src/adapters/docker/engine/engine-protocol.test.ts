@@ -54,6 +54,11 @@ test('names a port in use in the same words after each attempt', () => {
   });
 });
 
+test('says what to do about a host folder that does not exist', () => {
+  const message = 'invalid mount config for type "bind": bind source path does not exist: /srv/db';
+  expect(startRefusal(message).message).toContain('/srv/db does not exist on the node; mount its');
+});
+
 /** Splits `bytes` at `cuts`, as a network may do. */
 function cut(bytes: Buffer, cuts: readonly number[]): Buffer[] {
   const at = [...new Set([0, ...cuts.map((each) => each % (bytes.length + 1)), bytes.length])].sort(
