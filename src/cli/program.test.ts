@@ -92,7 +92,10 @@ describe('tables', () => {
 
   it('fit into the terminal, with shorter reasons', async () => {
     rig.backend.stageInstance(waitingInstance(`${'long-'.repeat(4)}name-1`));
-    const table = await ok('get inst', { terminal: true, env: { NO_COLOR: '1' } });
+    const options = { terminal: true, env: { NO_COLOR: '1' } };
+    const { stderr, stdout: table } = await rig.run('get inst', options);
+    expect(stderr).toBe('note: add -o wide to see the full reasons\n');
+    expect(await ok('get inst -o wide', options)).not.toContain('…');
     expect(Math.max(...table.split('\n').map((line) => line.length))).toBe(100);
     expect(table).toContain('…\n');
   });

@@ -135,7 +135,10 @@ export async function show(
     entries = entries.slice(0, ROWS_MAX);
   }
   const isSingle = names.length === 1 && !isOfAll;
-  shell.stdout.write(await formatEntries(shell, source, kind, entries, isSingle, flags));
+  const output = await formatEntries(shell, source, kind, entries, isSingle, flags);
+  shell.stdout.write(output);
+  if (shell.stdout.isTTY && flags.output === 'table' && output.includes('…'))
+    shell.stderr.write('note: add -o wide to see the full reasons\n');
   if (entries.length === 0 && isTable(flags.output))
     shell.stderr.write(
       `There are no ${pluralOf(kind)}${filterText(names, flags)}${placeText(kind, within)}.\n`,
