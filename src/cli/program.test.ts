@@ -303,15 +303,6 @@ describe('changes', () => {
     expect((await rig.run('apply -f - --wait --timeout 1h', { stdin: web })).code).toBe(0);
   });
 
-  it('apply --wait warns if a node cannot close a port', async () => {
-    const reason = 'this node cannot close port sql: tendril does not run as root';
-    rig.backend.putService(serviceView());
-    rig.backend.stageInstance(instanceView());
-    rig.backend.stageInstance(instanceView({ id: 'web-2', node: 'n2', reason }));
-    const { code, stderr } = await rig.run('apply -f - --wait', { stdin: web });
-    expect([code, stderr]).toEqual([0, `warning: web-2 on n2: ${reason}\n`]);
-  });
-
   it('apply --wait warns of a used service that does not exist', async () => {
     const uses = ['web', 'dbb'].map((service) => ({ service, names: [], choose: 'any' as const }));
     rig.backend.putService(serviceView({ spec: { ...serviceView().spec, uses } }));

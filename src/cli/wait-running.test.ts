@@ -56,6 +56,23 @@ test.each([
   expect(stderr).toContain(`waiting: web 0/1 ready (web-1 ${state}: ${view.reason})`);
 });
 
+test.each([
+  [{ node: 'n2' }, 'n2'],
+  [{ node: '', child: 'ulm' }, 'ulm'],
+])('apply --wait prints the warning of an instance on %j', async (place, name) => {
+  const reason = 'this node cannot close port sql: tendril does not run as root';
+  const stdin = `apiVersion: tendril/v1
+kind: Service
+metadata: {name: web, labels: {app: web}}
+spec: {runtime: process, command: [serve]}
+`;
+  rig.backend.putService(serviceView());
+  rig.backend.stageInstance(instanceView());
+  rig.backend.stageInstance(instanceView({ id: 'web-2', reason, ...place }));
+  const { code, stderr } = await rig.run('apply -f - --wait', { stdin });
+  expect([code, stderr]).toEqual([0, `warning: web-2 on ${name}: ${reason}\n`]);
+});
+
 test('a log shows the progress regularly', async () => {
   const log = new PassThrough();
   const progress = new LogLines(

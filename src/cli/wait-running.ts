@@ -34,7 +34,9 @@ export async function runningMessage(client: ApiClient, name: string): Promise<s
 export async function warningsAbout(client: ApiClient, name: string): Promise<string> {
   const instances = await client.instances(name);
   const warned = instances.filter((instance) => isReady(instance) && instance.reason !== '');
-  const lines = warned.map(({ id, node, reason }) => `warning: ${id} on ${node}: ${reason}`);
+  const lines = warned.map(
+    ({ child, id, node, reason }) => `warning: ${id} on ${node || child}: ${reason}`,
+  );
   const unknown = (await unknownUses(client, name)).map(
     (used) => `warning: ${name} uses the service ${used}, which does not exist`,
   );
