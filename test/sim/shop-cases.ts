@@ -19,8 +19,6 @@ export function knobsOfCase({ round }: ShopCase): Partial<ShopKnobs> {
   return { rounds: [round], areWorkersOnly: true };
 }
 
-const ORCHESTRATOR = 'src/core/orchestrator';
-
 const FORGETS_UNAVAILABLE_NODES: SourceFault = {
   file: 'src/core/capacity/summaries.ts',
   find: 'return { ...NO_NODES, unavailable };',
@@ -32,7 +30,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     round: { steps: ['crashDatabase'], site: 'jena' },
     reverts: [
       {
-        file: `${ORCHESTRATOR}/site-scope.ts`,
+        file: 'src/services/connections/core/site-scope.ts',
         find: "return scope !== 'anywhere' && spec !== undefined && isForEachPlace(spec);",
         replace: 'return false;',
       },
@@ -54,17 +52,17 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     round: { steps: ['loseCloudWorker'], site: 'chain-south-linz' },
     reverts: [
       {
-        file: `${ORCHESTRATOR}/child-formations.ts`,
+        file: 'src/features/micro-clouds/core/orchestrator/child-formations.ts',
         find: '...(holders.length > 0 && { holders }),',
         replace: '',
       },
       {
-        file: `${ORCHESTRATOR}/child-formations.ts`,
+        file: 'src/features/micro-clouds/core/orchestrator/child-formations.ts',
         find: '(!one.lost || hasVolumes(state, one))',
         replace: '!one.lost',
       },
       {
-        file: `${ORCHESTRATOR}/volumes.ts`,
+        file: 'src/services/volumes/core/volumes.ts',
         find: 'hasAnyAt(child: string): boolean {',
         replace: 'hasAnyAt(child: string): boolean { return false;',
       },
@@ -90,7 +88,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     round: { steps: ['update'], site: 'jena' },
     reverts: [
       {
-        file: `${ORCHESTRATOR}/staging.ts`,
+        file: 'src/services/rollouts/core/staging.ts',
         find: 'return plan.context.observations.reportOf(instance)?.isStaged === true;',
         replace: 'return true;',
       },
@@ -101,7 +99,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     round: { steps: ['misspeltLabel'], site: 'jena' },
     reverts: [
       {
-        file: `${ORCHESTRATOR}/update-progress.ts`,
+        file: 'src/services/rollouts/core/update-progress.ts',
         find: "if (places.some((place) => place !== 'unknown')) return false;",
         replace: 'return false;',
       },
@@ -112,7 +110,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     round: { steps: ['crashingAtOneSite'], site: 'chain-south-linz' },
     reverts: [
       {
-        file: `${ORCHESTRATOR}/update-progress.ts`,
+        file: 'src/services/rollouts/core/update-progress.ts',
         find: 'present.every((one) => plan.isProven(one) && hasHeldUp(plan, one))',
         replace: 'present.every((one) => plan.isProven(one))',
       },
@@ -123,7 +121,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     round: { steps: ['restoreSnapshot'], site: 'jena' },
     reverts: [
       {
-        file: `${ORCHESTRATOR}/version-stamps.ts`,
+        file: 'src/core/orchestrator/state/version-stamps.ts',
         find: 'epoch === stampedEpoch(state, member, version)',
         replace: 'epoch.startsWith(state.epoch)',
       },
