@@ -1,6 +1,6 @@
 /** What docs/how-to/volumes.md promises of volumes and the images of containers, for any engine. */
 import { execFileSync } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -81,6 +81,30 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
     it('mounts a volume read-only, also where the image has no folder', async () => {
       const readOnly = [{ name: 'data', path: '/new', readOnly: true }];
       expect(await run('db-1', 'touch /new/a 2>&1', { volumes: readOnly })).toContain('Read-only');
+    });
+
+    it('moves the data when a volume at the path of a VOLUME is declared or dropped (D11)', async () => {
+      const declared = { volumes: [{ name: 'data', path: '/state' }] };
+      const script = (id: string) =>
+        `echo ${id} >>/state/log; cat /state/log; stat -c %u.%a /state`;
+      await run('db-1', `chown 999 /state; chmod 750 /state; ${script('db-1')}`);
+      await node.runtime.remove('db-1');
+      expect(await run('db-2', script('db-2'), declared)).toBe('seed db-1 db-2 999.750');
+      expect(await readdir(join(directory, 'data'))).toEqual(['log']);
+      await expect(run('db-3', 'true')).rejects.toThrow('volume data, which db-2 still uses');
+      await node.runtime.remove('db-2');
+      expect(await run('db-3', script('db-3'))).toBe('seed db-1 db-2 db-3 999.750');
+      expect(await readdir(join(directory, 'data'))).toEqual([]);
+    });
+
+    it('recovers from a move that a power cut has interrupted (D11)', async () => {
+      await run('db-1', 'echo more >/state/second');
+      await node.runtime.remove('db-1');
+      const [name] = await readdir(join(directory, 'image-volumes/db-1'));
+      const from = `image-volumes/db-1/${name}`;
+      await writeFile(join(directory, 'move.json'), JSON.stringify({ from, to: 'data' }));
+      await rename(join(directory, from, 'log'), join(directory, 'data/log'));
+      expect(await run('db-2', 'cat /state/log /state/second')).toBe('seed more');
     });
 
     it('passes the VOLUME of an image from an instance to its successor (D9)', async () => {

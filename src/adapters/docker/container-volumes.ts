@@ -1,27 +1,36 @@
 /** The volumes of a container that depend on its image. */
+import { basename, dirname, join } from 'node:path';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { findPathProblem, toAbsolutePath } from '../../core/model/spec/paths.ts';
+import { IMAGE_VOLUMES } from '../../core/model/spec/volume.ts';
 import { type ContainerConfig, withImageVolumes } from './container-config.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import type { InspectedImage } from './engine/engine-schemas.ts';
-import type { ImageVolumes } from './image-volumes.ts';
-import { fillVolume } from './volume-filler.ts';
+import { folderNameOf, type ImageVolumes } from './image-volumes.ts';
+import { fillVolume, hasFiles } from './volume-filler.ts';
+import { VolumeMover } from './volume-mover.ts';
 
 export interface ContainerVolumesComponents {
   readonly engine: EngineApi;
   readonly imageVolumes: ImageVolumes;
 }
 
+interface VolumeUser {
+  readonly container: string;
+  readonly id: string;
+}
+
 /**
- * Fills the empty volumes of an instance, and returns `config` with a mount for each `VOLUME` of
- * the image that the spec does not cover. Rejects with a CodedError.
+ * Gives the empty volumes of an instance its predecessor's data or the image's files, and returns
+ * `config` with a mount for each `VOLUME` of the image that the spec does not cover. Rejects with
+ * a CodedError.
  */
 export async function prepareVolumes(
-  { engine, imageVolumes }: ContainerVolumesComponents,
+  components: ContainerVolumesComponents,
   config: ContainerConfig,
   image: InspectedImage,
-  { container, id }: { readonly container: string; readonly id: string },
+  { container, id }: VolumeUser,
 ): Promise<ContainerConfig> {
   const { declared, mountPoints, placeImageVolumes } = config.volumes;
   const paths = [...new Set(Object.keys(image.Config?.Volumes ?? {}).map(toAbsolutePath))].filter(
@@ -29,12 +38,19 @@ export async function prepareVolumes(
   );
   try {
     if (placeImageVolumes) checkPaths(paths);
-    const claimed =
-      placeImageVolumes && paths.length > 0
-        ? await imageVolumes.claim(id, await placeImageVolumes(), paths)
-        : null;
+    const placed = paths.length > 0 ? await placeImageVolumes?.() : undefined;
+    const anyVolume = placeImageVolumes && (placed ?? declared[0]?.source);
+    const claimed = anyVolume
+      ? await components.imageVolumes.runExclusively(dirname(anyVolume), () =>
+          takeOverData(components.imageVolumes, config, {
+            directory: dirname(anyVolume),
+            id,
+            paths,
+          }),
+        )
+      : null;
     for (const volume of [...declared, ...(claimed?.volumes ?? [])])
-      await fillVolume(engine, volume, {
+      await fillVolume(components.engine, volume, {
         container,
         image: image.Id,
         onWarning: config.image.onWarning,
@@ -44,6 +60,51 @@ export async function prepareVolumes(
     if (error instanceof CodedError || !(error instanceof Error && 'syscall' in error)) throw error;
     throw new CodedError('runtime_failed', `preparing its volumes: ${error.message}`, [], error);
   }
+}
+
+interface TakeOver {
+  /** Contains the volumes of the service. */
+  readonly directory: string;
+  readonly id: string;
+  /** The `VOLUME`s of the image that the spec does not cover. */
+  readonly paths: readonly string[];
+}
+
+/** D9 and D11. Returns the instance's folder in `image-volumes`, or null if it needs none. */
+async function takeOverData(
+  imageVolumes: ImageVolumes,
+  { image: { onWarning }, volumes: { declared } }: ContainerConfig,
+  { directory, id, paths }: TakeOver,
+): Promise<Awaited<ReturnType<ImageVolumes['claim']>> | null> {
+  const mover = new VolumeMover(directory);
+  await mover.undoPartialMove(); // first, because a claim renames a folder in the journal
+  const home = join(directory, IMAGE_VOLUMES);
+  const needsClaim = paths.length > 0 || (await hasFiles(home));
+  const claimed = needsClaim ? await imageVolumes.claim(id, home, paths) : null;
+  if (declared.length > 0) await mover.recordMounts(id, declared);
+  for (const { path, source } of declared) {
+    const former = claimed && join(claimed.folder, folderNameOf(toAbsolutePath(path)));
+    if (!former || !(await hasFiles(former))) continue;
+    if (await hasFiles(source))
+      onWarning?.(`${path} has other data in ${IMAGE_VOLUMES}, which is not used`);
+    else await mover.move(former, source);
+  }
+  const dropped = (await mover.listMounts()).filter(
+    ({ name }) => !declared.some(({ source }) => basename(source) === name),
+  );
+  for (const { path, source } of claimed?.volumes ?? []) {
+    const former = dropped.find((one) => one.path === path);
+    if (!former) continue;
+    if (await hasFiles(source))
+      onWarning?.(`${path} has other data in volume ${former.name}, which is not used`);
+    else if (former.instance !== id && (await imageVolumes.hasContainer(former.instance)))
+      throw new CodedError(
+        'runtime_failed',
+        `its data is in volume ${former.name}, which ${former.instance} still uses`,
+      );
+    else await mover.move(join(directory, former.name), source);
+  }
+  return claimed;
 }
 
 /** The image is untrusted input, and its paths become mount points. */

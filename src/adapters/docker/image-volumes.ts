@@ -48,6 +48,15 @@ export class ImageVolumes {
     });
   }
 
+  /** Runs one preparation at a time for the service whose volumes are in `directory`. */
+  runExclusively<T>(directory: string, prepare: () => Promise<T>): Promise<T> {
+    return this.#queue.run(directory, prepare);
+  }
+
+  hasContainer(instance: string): Promise<boolean> {
+    return this.#components.hasContainer(instance);
+  }
+
   /** For a container that was created before this program started. */
   adopt(id: string, folder: string | undefined): void {
     if (folder) this.#claims.set(id, folder);
@@ -77,7 +86,7 @@ export class ImageVolumes {
 }
 
 /** Such as `var-lib-mysql-1f2e3d4c`. The hash tells `/a/b` from `/a-b`. */
-function folderNameOf(path: string): string {
+export function folderNameOf(path: string): string {
   const readable = partsOf(path)
     .join('-')
     .replace(/[^\w-]/g, '_')

@@ -91,9 +91,13 @@ async function replace(volume: string, copy: string): Promise<boolean> {
     ignore('EBUSY', 'ENOTDIR')(error);
     return false;
   }
-  const parent = await open(dirname(volume), 'r');
-  await parent.sync().finally(() => parent.close());
+  await syncFolder(dirname(volume));
   return true;
+}
+
+export async function syncFolder(path: string): Promise<void> {
+  const folder = await open(path, 'r');
+  await folder.sync().finally(() => folder.close());
 }
 
 /** A folder that a program has closed to this user counts as filled. */
@@ -104,6 +108,17 @@ async function isEmpty(folder: string): Promise<boolean> {
   } catch (error) {
     ignore('EACCES')(error);
     return false;
+  }
+}
+
+/** Whether the folder exists and has data. One that is closed to this user counts as filled. */
+export async function hasFiles(folder: string): Promise<boolean> {
+  try {
+    for await (const { name } of await opendir(folder)) if (name !== 'lost+found') return true;
+    return false;
+  } catch (error) {
+    ignore('EACCES', 'ENOENT')(error);
+    return (error as NodeJS.ErrnoException).code === 'EACCES';
   }
 }
 

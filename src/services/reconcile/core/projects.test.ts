@@ -70,3 +70,10 @@ test('a retained volume stays with its project until it is deleted', () => {
   expect(site.request(db('blog', withVolume('data')))).toMatchObject({ ok: true });
   siteWith(db('shop', withVolume('data')), DELETE, db('shop', withVolume('data')));
 });
+
+test('a container does not inherit the volume of another project through its VOLUME', () => {
+  const site = siteWith(db('shop', withVolume('data')), DELETE);
+  expect(site.request(db('blog', { runtime: 'container', image: 'postgres' }))).toMatchObject(
+    conflict('volume db/data has data of project shop, not of project blog'),
+  );
+});

@@ -10,7 +10,11 @@
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
 import { projectOf } from '../../../core/model/spec/project.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { possibleVolumesOf } from '../../../core/model/spec/volume.ts';
+import {
+  HOST_FOLDERS,
+  keepsImageVolumes,
+  possibleVolumesOf,
+} from '../../../core/model/spec/volume.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { resourcesUsedBy } from './contents.ts';
@@ -84,7 +88,10 @@ function describeForeignVolume(
 ): string | null {
   const names = possibleVolumesOf(spec);
   const left = state.volumes.of(service).flatMap(({ leftBy = [] }) => leftBy);
-  const foreign = left.find((one) => one.project !== project && names.includes(one.name));
+  // A container also takes over a volume of another name, if its image has a `VOLUME` at that path.
+  const mayTake = (name: string) =>
+    keepsImageVolumes(spec) ? name !== HOST_FOLDERS : names.includes(name);
+  const foreign = left.find((one) => one.project !== project && mayTake(one.name));
   return foreign
     ? `volume ${service}/${foreign.name} has data of project ${foreign.project}, not of project ${project}`
     : null;

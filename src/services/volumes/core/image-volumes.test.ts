@@ -82,3 +82,10 @@ test('a lost node is waited for', () => {
     reason: expect.stringContaining('waits for n1, which has its volume image-volumes'),
   });
 });
+
+test('an update that drops a volume stops first and stays, because a VOLUME may take the data', () => {
+  const site = siteWith(NODES, { volumes: [{ name: 'data', path: '/data' }] });
+  site.request(db('db:1'));
+  expect(settle(site, NODES)).toBe(1);
+  expect(instancesOf(site)).toMatchObject([{ child: 'n1', generation: 2 }]);
+});

@@ -12,6 +12,7 @@ import { hostFoldersOf, writableFoldersOf } from '../../../core/model/spec/host-
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {
+  HOST_FOLDERS,
   hasState,
   IMAGE_VOLUMES,
   keepsImageVolumes,
@@ -118,15 +119,22 @@ export function hasVolumes(state: OrchestratorState, instance: InstanceRecord): 
  * includes the `VOLUME`s of the image, which are known only after a node has reported them.
  */
 export function isStateful(state: OrchestratorState, service: string, spec: ServiceSpec): boolean {
-  return hasState(spec) || hasImageVolumes(state, service, spec);
+  // The data of a volume that the spec has dropped moves into the image's `VOLUME` at that path.
+  return (
+    hasState(spec) || hasContainerVolume(state, service, spec, (name) => name !== HOST_FOLDERS)
+  );
 }
 
-function hasImageVolumes(state: OrchestratorState, key: string, spec: ServiceSpec): boolean {
+/** Whether the spec may keep `VOLUME`s, and its service has a matching volume at any child. */
+function hasContainerVolume(
+  state: OrchestratorState,
+  key: string,
+  spec: ServiceSpec,
+  matches: (name: string) => boolean,
+): boolean {
   const service = state.volumes.size > 0 && keepsImageVolumes(spec) && state.services.get(key);
   if (!service) return false;
-  return state.volumes
-    .confirmedOf(ownerOfService(service))
-    .some((set) => set.names.includes(IMAGE_VOLUMES));
+  return state.volumes.confirmedOf(ownerOfService(service)).some((set) => set.names.some(matches));
 }
 
 /** The names of the volumes that instances of a service with this spec use. */
@@ -136,7 +144,8 @@ export function usedVolumesOf(
   spec: ServiceSpec,
 ): string[] {
   const names = volumeNamesOf(spec);
-  return hasImageVolumes(state, service, spec) ? [...names, IMAGE_VOLUMES] : names;
+  const hasImageVolumes = hasContainerVolume(state, service, spec, (one) => one === IMAGE_VOLUMES);
+  return hasImageVolumes ? [...names, IMAGE_VOLUMES] : names;
 }
 
 function ownerOfService({ assignment, service }: ServiceRecord): string {

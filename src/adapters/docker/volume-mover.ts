@@ -1,0 +1,122 @@
+/**
+ * Keeps the data at a path of a container when a spec starts or stops declaring a volume there. The
+ * files move between that volume and `image-volumes`, so a rollback moves them back (ADR 0056).
+ *
+ *  D11. No instance starts with an empty or partly moved folder at a path where its predecessor
+ *       kept data in a declared volume or in a `VOLUME` of its image.
+ */
+import { existsSync } from 'node:fs';
+import { chmod, chown, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { basename, join, relative } from 'node:path';
+import * as z from 'zod/mini';
+import { isEqual } from '../../core/base/equal.ts';
+import { parseJson } from '../../core/base/parse-json.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { toAbsolutePath } from '../../core/model/spec/paths.ts';
+import type { PlacedVolume } from '../../ports/volume-folders.ts';
+import { hasFiles, syncFolder } from './volume-filler.ts';
+
+/** Where each declared volume was mounted last, newest first. */
+const MOUNTS = 'mounts.json';
+const mountsSchema = z.array(
+  z.object({ name: z.string(), path: z.string(), instance: z.string() }),
+);
+type VolumeMount = z.output<typeof mountsSchema>[number];
+
+/** Exists while files move, so that the next start can undo the move after a power cut. */
+const JOURNAL = 'move.json';
+const journalSchema = z.object({ from: z.string(), to: z.string() });
+
+/** Use one at a time for each service. */
+export class VolumeMover {
+  readonly #directory: string;
+
+  /** `directory`: contains the volumes of one service. No container can write to it. */
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** The volumes that earlier instances have declared and that still have files, newest first. */
+  async listMounts(): Promise<VolumeMount[]> {
+    const mounts: VolumeMount[] = [];
+    for (const mount of (await this.#read(MOUNTS, mountsSchema)) ?? [])
+      if (await hasFiles(join(this.#directory, mount.name))) mounts.push(mount);
+    return mounts;
+  }
+
+  /** A full disk must not prevent a start, so a failed write is left to the next start. */
+  async recordMounts(instance: string, volumes: readonly PlacedVolume[]): Promise<void> {
+    const current = volumes.map(({ path, source }) => ({
+      name: basename(source),
+      path: toAbsolutePath(path),
+      instance,
+    }));
+    const earlier = (await this.listMounts()).filter(
+      ({ name }) => !current.some((one) => one.name === name),
+    );
+    const mounts = [...current, ...earlier];
+    if (isEqual(mounts, await this.#read(MOUNTS, mountsSchema))) return;
+    await this.#write(MOUNTS, mounts).catch(() => undefined);
+  }
+
+  /**
+   * Moves the entries and not the folder, because a node recognises a volume by its inode. `to` is
+   * empty. Rejects with a CodedError.
+   */
+  async move(from: string, to: string): Promise<void> {
+    const journal = { from: relative(this.#directory, from), to: relative(this.#directory, to) };
+    await this.#write(JOURNAL, journal);
+    try {
+      // Postgres, for one, refuses a folder with another owner or mode.
+      const { gid, mode, uid } = await stat(from);
+      await chown(to, uid, gid);
+      await chmod(to, mode & 0o7777);
+      await moveEntries(from, to);
+    } catch (error) {
+      await this.undoPartialMove();
+      const { code } = error as NodeJS.ErrnoException;
+      const what = `its data is in ${from}, and cannot be moved to ${to} (${code})`;
+      const next = 'roll back, or stop the service and move the files yourself';
+      throw new CodedError('runtime_failed', `${what}; ${next}`, [], error);
+    }
+    await this.#endMove();
+  }
+
+  /** Returns the files of an unfinished move to their origin, where any version can find them. */
+  async undoPartialMove(): Promise<void> {
+    const journal = await this.#read(JOURNAL, journalSchema);
+    if (!journal) return;
+    const [from, to] = [join(this.#directory, journal.from), join(this.#directory, journal.to)];
+    // If an operator has deleted the origin since, the remaining files stay where they are.
+    if (existsSync(from) && (await hasFiles(to))) await moveEntries(to, from);
+    await this.#endMove();
+  }
+
+  /** A journal that returned after a power cut would undo the move under a running instance. */
+  async #endMove(): Promise<void> {
+    await rm(join(this.#directory, JOURNAL));
+    await syncFolder(this.#directory);
+  }
+
+  async #read<T>(name: string, schema: z.ZodMiniType<T>): Promise<T | undefined> {
+    const path = join(this.#directory, name);
+    if (!existsSync(path)) return undefined;
+    return schema.safeParse(parseJson(await readFile(path, 'utf8'))).data;
+  }
+
+  /** Atomic and durable. */
+  async #write(name: string, value: unknown): Promise<void> {
+    const path = join(this.#directory, name);
+    await writeFile(`${path}.new`, JSON.stringify(value), { flush: true });
+    await rename(`${path}.new`, path);
+    await syncFolder(this.#directory);
+  }
+}
+
+/** rename(2) follows no link that a container has left in the folder. */
+async function moveEntries(from: string, to: string): Promise<void> {
+  const within = (folder: string, name: Buffer) => Buffer.concat([Buffer.from(`${folder}/`), name]);
+  for (const name of await readdir(from, { encoding: 'buffer' }))
+    if (name.toString() !== 'lost+found') await rename(within(from, name), within(to, name));
+  for (const folder of [to, from]) await syncFolder(folder);
+}
