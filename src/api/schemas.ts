@@ -165,7 +165,15 @@ export const migrateBodySchema = z.strictObject({
   live: z.optional(z.boolean()),
 });
 export const cordonBodySchema = z.strictObject({ cordoned: z.boolean() });
-export const drainBodySchema = z.strictObject({ draining: z.boolean() });
+export const drainBodySchema = z.strictObject({
+  draining: z.boolean(),
+  /** Also if a per-site or per-node service has no other node at its site. */
+  force: z.optional(z.boolean()),
+});
+export const removeChildQuerySchema = z.strictObject({
+  /** Also if the node or cluster has volumes or host folders. */
+  acceptLoss: z.optional(z.literal('true')),
+});
 export const replicaRoleBodySchema = z.strictObject({ role: z.enum(REPLICA_ROLES) });
 
 export const runSchema = z.strictObject({

@@ -22,6 +22,10 @@ export interface ChildCommands {
   readonly example: string;
 }
 
+interface VerbFlags {
+  readonly acceptLoss?: boolean;
+}
+
 export function registerChildCommands(
   program: Command,
   shell: Shell,
@@ -34,16 +38,16 @@ export function registerChildCommands(
     name: string,
     text: string,
     done: string,
-    act: (client: ApiClient, child: string) => Promise<unknown>,
+    act: (client: ApiClient, child: string, flags: VerbFlags) => Promise<unknown>,
   ) =>
     addExamples(
       group.command(name).description(text).argument('<names...>', `names of ${kind}s`),
       `tendril ${kind} ${name} ${example}`,
-    ).action(async (names: string[], _flags: unknown, called: Command) => {
+    ).action(async (names: string[], flags: VerbFlags, called: Command) => {
       await withClient(shell, called, async (client) => {
         for (const written of names) {
           const child = nameOf(kind, written);
-          await act(client, child);
+          await act(client, child, flags);
           shell.stdout.write(`${kind}/${child} ${done}\n`);
         }
       });
@@ -82,27 +86,28 @@ export function registerChildCommands(
   }
   verb(
     'remove',
-    `Removes the ${kind} and revokes its certificate. Its instances are replaced elsewhere. To avoid downtime, drain it first.`,
+    `Removes the ${kind} and revokes its certificate. Its instances are replaced elsewhere. To avoid downtime, drain it first. If it has volumes or host folders, the command lists them and fails, unless you add --accept-loss.`,
     'removed',
-    (client, child) => client.removeChild(kind, child),
-  );
+    (client, child, { acceptLoss }) => client.removeChild(kind, child, acceptLoss),
+  ).option('--accept-loss', 'give up its data: services start elsewhere with empty volumes');
 }
 
 function registerDrain(group: Command, shell: Shell, kind: ChildKind, example: string): void {
   const drain = group
     .command('drain')
     .description(
-      `Cordons the ${kind} and moves its instances to other nodes. It names the instances that cannot leave, for example those with volumes.`,
+      `Cordons the ${kind} and moves its instances to other nodes. Instances that cannot move, such as those with volumes, keep running and are listed. Per-node instances stop. If a site would lose a per-site or per-node service, as a site with one node does, the command lists these instances and changes nothing, unless you add --force. To keep them running, use cordon.`,
     )
+    .option('--force', 'also stop services that have no other node at their site')
     .argument('<names...>', `names of ${kind}s`);
   addWaitOptions(drain, `the ${kind} has no instances; fails if one cannot leave`);
   addExamples(drain, `tendril ${kind} drain ${example} --wait`).action(
-    (names: string[], flags: WaitFlags, called: Command) =>
+    (names: string[], flags: WaitFlags & { force?: boolean }, called: Command) =>
       withClient(shell, called, async (client) => {
         const paths = names.map((written) => nameOf(kind, written));
         // All are cordoned before the wait, so that no instance moves from one of them to the next.
         for (const path of paths) {
-          await client.drain(kind, path, true);
+          await client.drain(kind, path, true, flags.force);
           shell.stdout.write(`${kind}/${path} draining\n`);
         }
         for (const path of paths) {

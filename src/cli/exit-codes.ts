@@ -45,6 +45,8 @@ const BY_ERROR: Partial<Record<ErrorCode, ExitName>> = {
   certificate_refused: 'refused',
   conflict: 'refused',
   other_project: 'refused',
+  would_lose_data: 'refused',
+  would_stop_services: 'refused',
   upgrade_needed: 'refused',
   limit_reached: 'refused',
   impossible: 'refused',

@@ -87,7 +87,9 @@ test('a site starts no database without its volume, until it is back or given up
     // The box is reinstalled under its name.
     await ulm.powerCut();
     rmSync(ulm.directory, { recursive: true });
-    await deployment.cli('--context', 'root', 'cluster', 'remove', 'ulm');
+    const remove = ['--context', 'root', 'cluster', 'remove', 'ulm'];
+    expect((await deployment.cli(...remove)).stderr).toContain('volume/db/data');
+    await deployment.cli(...remove, '--accept-loss');
     ulm = await deployment.addOrchestrator('ulm', 'root', true);
     await waits('root');
     expect(await rootShows('missing')).toBe(second);

@@ -44,6 +44,7 @@ import {
   seesToken,
   visibleChange,
   visibleChild,
+  visibleRefusal,
   visibleResource,
 } from './visibility.ts';
 
@@ -308,7 +309,8 @@ export class UserBackend implements Omit<Backend, Internal> {
     const isShared = idempotencyKey === undefined || this.#may('system.write');
     const key = isShared ? idempotencyKey : `${this.principal.name} ${idempotencyKey}`;
     const outcome = await this.#backend.submit(request, key, this.#init.sender());
-    if (outcome.ok) await this.#blobAccess?.noteNamed(this.principal, request);
+    if (!outcome.ok) return refused(visibleRefusal(this.principal, outcome.error));
+    await this.#blobAccess?.noteNamed(this.principal, request);
     return outcome;
   }
 

@@ -5,10 +5,12 @@ import {
   scopeOfEvent,
   scopeOfInstance,
   scopeOfName,
+  scopeOfVolume,
 } from '../../core/access/scopes.ts';
 import { unreachable } from '../../core/base/assert.ts';
 import type { ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
+import type { RequestRefusal } from '../../core/model/requests.ts';
 import type {
   ChildView,
   EventView,
@@ -40,6 +42,16 @@ export function visibleChange(principal: Principal, change: ViewChange): ViewCha
     default:
       return unreachable(change);
   }
+}
+
+/** Hides the names of affected volumes and instances that the user may not see. */
+export function visibleRefusal(principal: Principal, refusal: RequestRefusal): RequestRefusal {
+  const { code, details, what } = refusal;
+  if (code !== 'would_lose_data' && code !== 'would_stop_services') return refusal;
+  const scopeOf = code === 'would_lose_data' ? scopeOfVolume : scopeOfInstance;
+  const isVisible = (field: string) =>
+    isAllowed(principal, 'services.read', scopeOf(field.slice(field.indexOf('/') + 1)));
+  return { code, what, details: details.filter(({ field }) => isVisible(field)) };
 }
 
 export function seesService(principal: Principal, name: string): boolean {

@@ -21,6 +21,7 @@ import {
   nodeParamsSchema,
   nodesQuerySchema,
   outcomeSchema,
+  removeChildQuerySchema,
 } from '../schemas.ts';
 
 type Kind = 'node' | 'cluster';
@@ -163,7 +164,8 @@ function oneChildRoutes(api: Api, context: RouteContext, kind: Kind): void {
     const below = await forward(context, request, reply, kind, action);
     if (below !== null) return below as ApplyOutcome;
     // A replica that runs no instances is not a child, but is removed with the same request.
-    if (action !== '' || request.backend.child(name) !== null) ownChild(request, kind, name);
+    if (own.type !== 'removeChild' || request.backend.child(name) !== null)
+      ownChild(request, kind, name);
     return submit(request, own);
   };
   writeRoutes(api, kind, parts, write);
@@ -179,7 +181,7 @@ const config = {
 type WriteChild = (
   request: FastifyRequest,
   reply: FastifyReply,
-  /** `/cordon`; empty: remove. */
+  /** What follows the name in the URL, such as `/cordon`. */
   action: string,
   name: string,
   /** The request, if the child belongs to this orchestrator. */
@@ -223,12 +225,17 @@ function writeRoutes(
         body: drainBodySchema,
         response: { 200: outcomeSchema },
       },
-      config,
+      config: { ...config, errors: [...config.errors, 'would_stop_services'] },
     },
     (request, reply) => {
       const { name } = request.params;
-      const { draining } = request.body;
-      return write(request, reply, '/drain', name, { type: 'drainChild', child: name, draining });
+      const { draining, force } = request.body;
+      return write(request, reply, '/drain', name, {
+        type: 'drainChild',
+        child: name,
+        draining,
+        ...(force && { isForced: true }),
+      });
     },
   );
 
@@ -240,13 +247,17 @@ function writeRoutes(
         summary: `Removes a ${kind}; its instances are replaced on other nodes`,
         tags,
         params,
+        querystring: removeChildQuerySchema,
         response: { 200: outcomeSchema },
       },
-      config: { ...config, errors: [...config.errors, 'conflict'] },
+      config: { ...config, errors: [...config.errors, 'conflict', 'would_lose_data'] },
     },
     (request, reply) => {
       const { name } = request.params;
-      return write(request, reply, '', name, { type: 'removeChild', child: name });
+      const removal = { type: 'removeChild', child: name } as const;
+      return request.query.acceptLoss
+        ? write(request, reply, '?acceptLoss=true', name, { ...removal, acceptsLoss: true })
+        : write(request, reply, '', name, removal);
     },
   );
 }

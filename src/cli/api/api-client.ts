@@ -262,16 +262,18 @@ export class ApiClient {
     return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/cordon`, { cordoned });
   }
 
-  drain(kind: ChildKind, name: string, draining: boolean): Promise<ApplyOutcome> {
-    return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/drain`, { draining });
+  drain(kind: ChildKind, name: string, draining: boolean, force = false): Promise<ApplyOutcome> {
+    const body = force ? { draining, force } : { draining };
+    return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/drain`, body);
   }
 
   label(kind: ChildKind, name: string, labels: LabelChanges): Promise<ApplyOutcome> {
     return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/labels`, { labels });
   }
 
-  removeChild(kind: ChildKind, name: string): Promise<ApplyOutcome> {
-    return this.#write(outcomeSchema, 'DELETE', childPath(kind, name));
+  removeChild(kind: ChildKind, name: string, acceptsLoss = false): Promise<ApplyOutcome> {
+    const query = acceptsLoss ? '?acceptLoss=true' : '';
+    return this.#write(outcomeSchema, 'DELETE', `${childPath(kind, name)}${query}`);
   }
 
   async volumes(): Promise<readonly VolumeView[]> {

@@ -163,6 +163,16 @@ const table = {
     message: 'The name is taken outside this Compose project',
     hint: 'Give each project its own namespace: tendril namespace create NAME, then add -n NAME. If it is the same project, set name at the top of the file.',
   },
+  would_lose_data: {
+    status: 409,
+    message: 'This would give up data',
+    hint: 'Bring the node back or back up its data first. To give the data up, add --accept-loss. No file is deleted.',
+  },
+  would_stop_services: {
+    status: 409,
+    message: 'This drain would stop services',
+    hint: 'To keep them running, use cordon instead. To stop them until the next uncordon, add --force.',
+  },
   conflict: {
     status: 409,
     message: 'Conflict',

@@ -58,7 +58,13 @@ export type ClientRequest =
   /** Excludes a node or cluster from new placements, or includes it again. */
   | { readonly type: 'cordonChild'; readonly child: string; readonly cordoned: boolean }
   /** Cordons a child and moves its instances away, or stops moving them. The cordon stays. */
-  | { readonly type: 'drainChild'; readonly child: string; readonly draining: boolean }
+  | {
+      readonly type: 'drainChild';
+      readonly child: string;
+      readonly draining: boolean;
+      /** Also if a site loses a service. */
+      readonly isForced?: boolean | undefined;
+    }
   /** Changes labels of a node, or trusted labels of a cluster. They go before announced ones. */
   | { readonly type: 'labelNode'; readonly node: string; readonly labels: LabelChanges }
   /** Keeps instances away from a volume while its child deletes the data. */
@@ -85,7 +91,12 @@ export type ClientRequest =
       readonly child?: string | undefined;
     }
   /** Ends the membership of a child. Its certificate is refused, and its instances are replaced. */
-  | { readonly type: 'removeChild'; readonly child: string }
+  | {
+      readonly type: 'removeChild';
+      readonly child: string;
+      /** Also if the child has volumes. */
+      readonly acceptsLoss?: boolean | undefined;
+    }
   | {
       readonly type: 'createToken';
       readonly id: string;

@@ -42,6 +42,7 @@ import { VolumeDecider } from '../../services/volumes/core/volume-decider.ts';
 import type { Leadership } from '../model/messages/leadership.ts';
 import type { DesiredMessage } from '../model/messages/messages.ts';
 import type { PeerReport } from '../model/messages/peer-report.ts';
+import type { RequestRefusal } from '../model/requests.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../model/spec/self-organising.ts';
 import type { ServiceSpec } from '../model/spec/service.ts';
 import type { RebalanceRequest } from '../model/views/rebalance.ts';
@@ -49,6 +50,7 @@ import type { EventView, RefusalView } from '../model/views/views.ts';
 import { digestOfEntries } from './access/access-sender.ts';
 import { ChildSessions } from './children/child-sessions.ts';
 import { CleanupDecider } from './children/cleanup-decider.ts';
+import { refuseOutage } from './children/consent.ts';
 import { OrchestratorContext } from './context.ts';
 import type { OrchestratorEffect, OrchestratorInit, OrchestratorInput } from './contract.ts';
 import type { FeatureController } from './feature.ts';
@@ -223,6 +225,12 @@ export class Orchestrator {
   permanentShortfall(spec: ServiceSpec, nowMs: number): readonly RefusalView[] {
     const possible = this.#placer.checkSatisfiable(spec, nowMs);
     return possible.ok ? [] : possible.error;
+  }
+
+  /** Null: no site loses a service if the child is drained. */
+  refuseOutage(child: string, nowMs: number): RequestRefusal | null {
+    this.#placer.beginRound(nowMs); // otherwise it uses the candidates of the last round
+    return refuseOutage(this.state, child, (spec, without) => this.#placer.placesOf(spec, without));
   }
 
   surveyForRebalance(request: RebalanceRequest, nowMs: number): RebalanceSurvey {

@@ -9,6 +9,7 @@ import { type BlobReference, contentsOf } from '../../core/model/spec/artifact.t
 import type { SecretCipher } from '../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { ChildView } from '../../core/model/views/views.ts';
+import { refuseDataLoss } from '../../core/orchestrator/children/consent.ts';
 import { findRefusal } from '../../core/orchestrator/requests/requests.ts';
 import { stateOf } from '../../core/orchestrator/views/views.ts';
 import { clustersWithOwnServices } from '../../features/micro-clouds/core/orchestrator/child-formations.ts';
@@ -46,6 +47,7 @@ const GROWING: readonly ClientRequest['type'][] = [
   'setObjects',
 ];
 
+type RemoveRequest = Extract<ClientRequest, { type: 'removeChild' }>;
 type MigrateRequest = Extract<ClientRequest, { type: 'migrateInstance' }>;
 
 export class RequestChecker {
@@ -82,14 +84,12 @@ export class RequestChecker {
     if (request.type === 'dissolveTopology' && !request.isForced)
       return this.#checkOwnServices(request.name);
     if (request.type === 'wakeService') return this.#limitStarts(request.name);
-    // One of several replicas can be removed, even the leader: it hands over first.
-    const isAlone = this.#components.driver.core.state.replicas.size <= 1;
-    if (request.type === 'removeChild' && request.child === this.#localNode && isAlone)
-      return refused({
-        code: 'conflict',
-        what: `${request.child} is this orchestrator's own node; start it with --no-worker instead`,
-        details: [],
-      });
+    if (request.type === 'removeChild') return this.#checkRemoval(request);
+    if (request.type === 'drainChild' && request.draining && !request.isForced) {
+      const { clock, driver } = this.#components;
+      const outage = driver.core.refuseOutage(request.child, clock.nowMs());
+      return outage && refused(outage);
+    }
     if (request.type !== 'applyService') return null;
     const wrong = this.#checkCertificates(request.spec);
     if (wrong !== null) return wrong;
@@ -132,6 +132,22 @@ export class RequestChecker {
     const blob = request.spec as BlobReference;
     if (!blob.folder) return request;
     return { ...request, folderBytes: await artifacts.sizeOf(blob) };
+  }
+
+  #checkRemoval({
+    acceptsLoss,
+    child,
+  }: RemoveRequest): Result<RequestOutcome, RequestRefusal> | null {
+    const { state } = this.#components.driver.core;
+    // One of several replicas can be removed, even the leader: it hands over first.
+    if (child === this.#localNode && state.replicas.size <= 1)
+      return refused({
+        code: 'conflict',
+        what: `${child} is this orchestrator's own node; start it with --no-worker instead`,
+        details: [],
+      });
+    const loss = acceptsLoss ? null : refuseDataLoss(state, child);
+    return loss && refused(loss);
   }
 
   #checkCertificates(spec: ServiceSpec): Result<RequestOutcome, RequestRefusal> | null {

@@ -51,7 +51,12 @@ export async function drain(round: Round): Promise<void> {
   const { site, world } = round;
   const box = round.pickBox();
   round.allowed.drained.add(box);
-  await world.request(site, { type: 'drainChild', child: box.name, draining: true });
+  await world.request(site, {
+    type: 'drainChild',
+    child: box.name,
+    draining: true,
+    isForced: true,
+  });
   await round.wait([10_000, 120_000]);
   await world.request(site, { type: 'drainChild', child: box.name, draining: false });
   await world.request(site, { type: 'cordonChild', child: box.name, cordoned: false });

@@ -128,7 +128,12 @@ export const OPERATIONS = {
         monitor.permit(
           (one) => one.box === box && (lost.includes(one.service) || !isStateful(one.service)),
         );
-        await chain.tendril('node', 'drain', `${site}/${box}`);
+        await chain.tendril(
+          'node',
+          'drain',
+          `${site}/${box}`,
+          ...(lost.length > 0 ? ['--force'] : []),
+        );
       },
       finish: async ({ chain }) => void (await chain.tendril('node', 'uncordon', `${site}/${box}`)),
     };

@@ -47,9 +47,10 @@ export function migrate(instance: string, target: ChosenPlace | null, isLive: bo
   };
 }
 
-export function drain(kind: ChildKind, name: string): Action {
+export function drain(kind: ChildKind, name: string, force = false): Action {
   const path = `/v1/${kind}s/${encodeURIComponent(name)}/drain`;
-  return { command: [kind, 'drain', name], path, body: { draining: true } };
+  const command = [kind, 'drain', name, ...(force ? ['--force'] : [])];
+  return { command, path, body: { draining: true, ...(force && { force }) } };
 }
 
 /** Also ends a drain. */

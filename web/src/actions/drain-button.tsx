@@ -1,9 +1,10 @@
 /** Drains a node or a cluster, or lets it take instances again. */
+import { useState } from 'preact/hooks';
 import { whyBound } from '../../../src/cli/texts/services.ts';
 import type { ChildView } from '../../../src/core/model/views/views.ts';
 import { Notice } from '../components/states.tsx';
 import { instances, services } from '../state/live.ts';
-import { ActionButton } from './action-dialog.tsx';
+import { ActionButton, ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';
 import { drain, uncordon } from './actions.ts';
 
 const BOUND_SHOWN = 10;
@@ -20,12 +21,35 @@ export function DrainButton({ child }: { readonly child: ChildView }) {
         </ActionButton>
       )}
       {state !== 'draining' && (
-        <ActionButton verb="Drain" subject={subject} action={drain(kind, name)}>
-          <p>The {kind} gets no new instances, and its instances move to other nodes.</p>
-          <BoundInstances child={child} />
-        </ActionButton>
+        <DialogButton label="Drain">
+          {(close) => <DrainDialog child={child} onClose={close} />}
+        </DialogButton>
       )}
     </>
+  );
+}
+
+function DrainDialog({ child, onClose }: Closable & { readonly child: ChildView }) {
+  const { kind, name } = child;
+  const [isForced, setForced] = useState(false);
+  return (
+    <ActionDialog
+      verb="Drain"
+      subject={`${kind} ${name}`}
+      action={drain(kind, name, isForced)}
+      onClose={onClose}
+    >
+      <p>The {kind} gets no new instances, and its instances move to other nodes.</p>
+      <BoundInstances child={child} />
+      <label class="choice">
+        <input
+          type="checkbox"
+          checked={isForced}
+          onChange={({ currentTarget }) => setForced(currentTarget.checked)}
+        />
+        Also stop services that have no other node at their site
+      </label>
+    </ActionDialog>
   );
 }
 

@@ -11,6 +11,8 @@ export const volumeLimits = {
   reportedVolumes: 1_024,
   /** Characters in the host folders that one child reports. Protects its messages and the log. */
   reportedFoldersLength: 32_768,
+  /** Volumes or instances that a refused removal or drain lists. Protects the response. */
+  consentDetails: 50,
   /** Volume ids in one assignment. Protects the messages to a cluster with many nodes. */
   assignedVolumeIds: 256,
   /** Removed children whose volume ids are kept for their return. Protects the snapshots. */

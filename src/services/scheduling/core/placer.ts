@@ -22,7 +22,7 @@ import type {
   ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
-import { type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import { isLackOfRoom, suitsAvailableNode } from '../../../core/placement/explain.ts';
 import { POLICIES } from '../../../core/placement/policies.ts';
@@ -249,10 +249,12 @@ export class Placer {
     return found;
   }
 
-  placesOf(spec: ServiceSpec): Places {
+  /** `without`: a child to leave out, as if it were drained. */
+  placesOf(spec: ServiceSpec, without?: string): Places {
     this.#refresh();
-    const { children } = this.#state;
-    return this.#places.placesOf(spec, this.#demands.of(spec), children.values(), (child) =>
+    const all = this.#state.children.values();
+    const children = without ? [...all].filter(({ record }) => record.name !== without) : all;
+    return this.#places.placesOf(spec, this.#demands.of(spec), children, (child) =>
       this.#candidates.get(child),
     );
   }
