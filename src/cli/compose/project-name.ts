@@ -4,9 +4,10 @@ import type { ComposeContext } from './compose.ts';
 import type { ComposeFile } from './parse-compose.ts';
 import type { Place } from './place.ts';
 
-const UNNAMED = 'default';
-
-/** `COMPOSE_PROJECT_NAME`, else `name` in the file, else the name of the file's folder. */
+/**
+ * `COMPOSE_PROJECT_NAME`, else `name` in the file, else the name of the file's folder. Refuses a
+ * file without any of them, because files that shared a default name could replace each other.
+ */
 export function findProjectName(
   file: ComposeFile,
   place: Place,
@@ -17,7 +18,9 @@ export function findProjectName(
     .toLowerCase()
     .replace(/[^a-z0-9_-]/g, '')
     .slice(0, limits.labelValueLength);
-  if (name !== '') return name;
-  place.at('services').note(`belong to the project ${UNNAMED}: add name: NAME to the file`);
-  return UNNAMED;
+  if (name === '')
+    place
+      .at('services')
+      .refuse('need a project name: add a line such as "name: shop" at the top of the file');
+  return name;
 }
