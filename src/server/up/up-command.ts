@@ -15,6 +15,9 @@ import { type RunningNode, up } from './up.ts';
 import { addFlags, oneOf, parseFlags, type UpFlags } from './up-flags.ts';
 import { describeContext, describeNode, writeContext } from './up-summary.ts';
 
+/** Long enough for a leader to hand over, and shorter than the 90 s after which systemd kills. */
+const STOP_TIMEOUT_MS = 30_000;
+
 export function register(program: Command, shell: Shell): void {
   const command = program
     .command('up')
@@ -43,6 +46,7 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
   delete process.env.TENDRIL_TOKEN;
   let failure: Error | null = null;
   const stopped = new AbortController();
+  stopped.signal.addEventListener('abort', () => forceExitLater(shell), { once: true });
   // The node may be stopped while it starts.
   shell.interrupted.addEventListener('abort', () => stopped.abort(), { once: true });
   if (shell.interrupted.aborted) stopped.abort();
@@ -103,6 +107,21 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
   await node.close();
   if (!shell.interrupted.aborted) replaceProcess();
   throw new Exit('ok');
+}
+
+/**
+ * A crash is safe at any time, and instances outlive it. `process.exit` alone would wait for a
+ * thread that hangs in a disk operation.
+ */
+function forceExitLater(shell: Shell): void {
+  setTimeout(() => {
+    const seconds = STOP_TIMEOUT_MS / 1000;
+    shell.stderr.write(
+      `error: stopping took more than ${seconds} s, so tendril exits by force; instances keep running\n`,
+    );
+    process.kill(process.pid, 'SIGKILL');
+    process.exit(1); // the first process of a container cannot kill itself
+  }, STOP_TIMEOUT_MS).unref();
 }
 
 /** A version on trial must not outlive the launcher that watches it. */
