@@ -8,11 +8,14 @@
  */
 import { createHash } from 'node:crypto';
 import { chmod, mkdir, readdir, rename, stat, utimes } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
 import { partsOf } from '../../core/model/spec/paths.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
+
+/** Some file systems store times in whole seconds. */
+const MTIME_STEP_MS = 1_000;
 
 export interface ImageVolumesComponents {
   readonly clock: Pick<Clock, 'nowMs'>;
@@ -66,9 +69,19 @@ export class ImageVolumes {
   async release(id: string): Promise<void> {
     const folder = this.#claims.get(id);
     if (folder === undefined) return;
-    const now = new Date(this.#components.clock.nowMs());
-    await utimes(folder, now, now).catch(() => undefined); // a failing disk must not block a stop
+    // A failing disk must not block a stop.
+    await this.#queue.run(dirname(folder), () => this.#markNewest(folder)).catch(() => undefined);
     this.#claims.delete(id);
+  }
+
+  /** The clock may be behind an earlier release, for example after a boot without a battery. */
+  async #markNewest(folder: string): Promise<void> {
+    const directory = dirname(folder);
+    let atMs = this.#components.clock.nowMs();
+    for (const holder of await readdir(directory))
+      if (holder !== basename(folder))
+        atMs = Math.max(atMs, (await stat(join(directory, holder))).mtimeMs + MTIME_STEP_MS);
+    await utimes(folder, new Date(atMs), new Date(atMs));
   }
 
   async #findReleased(directory: string, holders: readonly string[]): Promise<string | null> {
