@@ -114,6 +114,7 @@ export function closedPortsConformance(
     });
 
     containerTests(() => machine, engine, image);
+    exitTests(() => machine, engine, image);
     machineTests(() => ({ machine, lan: `nsenter --net=/proc/${neighbour.pid}/ns/net` }));
     moreTests?.(() => machine.site);
   });
@@ -164,6 +165,40 @@ function containerTests(machine: () => Machine, engine: () => EngineRig, image: 
       expect(await reached(app.enter, db.address)).toEqual([]);
     } finally {
       await sh(`${app.enter} ip address delete ${db.gateway}/32 dev eth0`);
+    }
+  });
+}
+
+function exitTests(machine: () => Machine, engine: () => EngineRig, image: string): void {
+  test('a container with the address of one that has exited does not reach its services', async () => {
+    await machine().run('job', {
+      image,
+      command: ['sh', '-c', 'while [ ! -e /stop ]; do sleep 0.1; done'],
+      uses: [{ service: 'db', port: 'services' }],
+      restart: { backoff: '1h', maxBackoff: '1h' },
+    });
+    const [job, app] = [await machine().container('job'), await machine().container('app')];
+    const hosts = await engine().docker('exec', job.id, 'grep', '-w', 'db', '/etc/hosts');
+    const [db] = hosts.split(/\s/);
+    const ask = (enter: string) =>
+      sh(`sleep 1 | ${enter} busybox timeout 3 busybox nc ${db} 5432`).catch(() => '');
+    expect(await ask(job.enter)).toBe(String(SERVICES));
+
+    await engine().docker('exec', '--detach', job.id, 'touch', '/stop');
+    const { site } = machine();
+    const isPaused = async () =>
+      (await site.api('root').instances('job')).some(
+        ({ restarts, state }) => state === 'FAILED' && restarts > 0,
+      );
+    await site.until('the job waits for its next restart', isPaused, 60_000);
+    // Docker would give the next container this address, but Podman would not.
+    await sh(`${app.enter} sh -ec 'ip address add ${job.address}/32 dev eth0
+      ip route add ${db} via ${app.gateway} src ${job.address}; ip neighbour flush all'
+      ip neighbour flush to ${job.address}`);
+    try {
+      await site.until('it is refused', async () => (await ask(app.enter)) === '', 30_000);
+    } finally {
+      await sh(`${app.enter} ip address delete ${job.address}/32 dev eth0`);
     }
   });
 }

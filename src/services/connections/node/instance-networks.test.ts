@@ -103,7 +103,7 @@ it('gives each instance an address for each used service, also after a restart',
   expect(network?.hosts).toEqual({ 'order-db': '198.18.19.137' });
   await network?.admit({ address: '172.17.0.2' });
 
-  const second = await startNode(machine);
+  const second = await startNode(machine, null, new Set(), { address: '172.17.0.2' });
   expect(second.listening).toEqual(['127.77.19.136:5000', `${GATEWAY}:5001`]);
   expect(second.rules()).toEqual(first.rules());
   expect(second.rules()).toMatchObject([
@@ -212,7 +212,7 @@ it('closes the address of a container that started just before a crash, until it
   );
   expect(firewall.closedInside).toEqual([9]);
   networks.exited('d-1');
-  await vi.waitFor(() => expect(rules()[0]?.client).toEqual({ address: '172.17.0.2' }));
+  await vi.waitFor(() => expect(rules()[0]?.client).toEqual({ address: '0.0.0.0' }));
 });
 
 it('lifts the rules for a start that a crash has interrupted', async () => {
@@ -222,6 +222,17 @@ it('lifts the rules for a start that a crash has interrupted', async () => {
   const { rules } = await startNode(machine);
   await vi.waitFor(() => expect(rules()[0]?.client).toEqual({ address: null }));
 });
+
+it.each([{ address: '172.17.0.2', gateway: GATEWAY }, { address: null }])(
+  'leads no container to the used services after the exit of %o',
+  async (client) => {
+    const { networks, rules } = await startNode(disk());
+    await (await networks.open(ofContainer, {})).network?.admit(client);
+    networks.exited('c-1');
+    const closed = { client: { address: '0.0.0.0' }, services: [expect.anything()] };
+    await vi.waitFor(() => expect(rules()).toMatchObject([closed]));
+  },
+);
 
 it('warns if the address of a container stays open', async () => {
   const { networks } = await startNode(disk());

@@ -31,6 +31,8 @@ import { FirewallGuard } from './firewall-guard.ts';
 import { type ServicePlace, ServiceProxy, type ServiceProxySupport } from './service-proxy.ts';
 
 const DOCUMENT = 'network-rules.json';
+/** For a container that has exited. Unlike null, which admits every container, it matches none. */
+const NO_ADDRESS = '0.0.0.0';
 const rulesSchema = z.object({
   client: z.union([
     z.object({ uid: z.nullable(z.int()) }),
@@ -110,16 +112,21 @@ export class InstanceNetworks {
     if (!rules || 'uid' in rules.client) return;
     const client = await this.#components.containerClient(id);
     if (this.#isClosed || this.#instances.get(id) !== rules) return;
-    if (client === null && !rules.client.startsIn) this.exited(id);
-    else await this.#admit(id, client ?? { address: null }, rules.closed);
+    if (client !== null || rules.client.startsIn)
+      await this.#admit(id, client ?? { address: null }, rules.closed);
+    // Some engines give a running container no address.
+    else if (rules.client.address !== null) this.exited(id);
   }
 
-  /** The engine may give the address of the container to another one, whose ports are open. */
+  /**
+   * The engine may give the address of the container to another one, which must get neither its
+   * closed ports nor its way to the services that it uses.
+   */
   exited(id: string): void {
     const rules = this.#instances.get(id);
-    if (!rules || 'uid' in rules.client || !rules.client.gateway) return;
-    this.#instances.set(id, { ...rules, client: { address: rules.client.address } });
-    if (rules.closed.length > 0) void this.#renewRules();
+    if (!rules || 'uid' in rules.client || rules.client.address === NO_ADDRESS) return;
+    this.#instances.set(id, { ...rules, client: { address: NO_ADDRESS } });
+    void this.#renewRules();
   }
 
   /** Returns a warning if the own address of a container stays open. */
