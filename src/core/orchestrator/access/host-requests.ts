@@ -47,8 +47,7 @@ export function refuseHostAccess(
   principal: Principal,
   request: ClientRequest,
 ): RequestRefusal | null {
-  const permissions = Object.values(HOST_PERMISSIONS);
-  if (permissions.every((permission) => isAllowed(principal, permission))) return null;
+  if (mayUseAnyAccess(principal)) return null;
   return refuseUsers(state, principal, hostUsersOf(state, request));
 }
 
@@ -59,6 +58,23 @@ export function refuseEntry(
   instance: string,
 ): RequestRefusal | null {
   return refuseUsers(state, principal, ofInstance(state, instance));
+}
+
+/**
+ * The host access that `refuseEntry` checks. During an update, a cluster's copies of the instance
+ * may still run a version with more. Undefined: the user may use any.
+ */
+export function listCheckedAccess(
+  state: OrchestratorState,
+  principal: Principal,
+  instance: string,
+): string[] | undefined {
+  if (mayUseAnyAccess(principal, scopeOfInstance(instance))) return undefined;
+  return ofInstance(state, instance).flatMap(({ access }) => access.map(describeHostAccess));
+}
+
+function mayUseAnyAccess(principal: Principal, scope?: Scope): boolean {
+  return Object.values(HOST_PERMISSIONS).every((one) => isAllowed(principal, one, scope));
 }
 
 function refuseUsers(

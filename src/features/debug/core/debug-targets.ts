@@ -1,11 +1,17 @@
 /** Chooses the instance for a debug session (ADR 0033). */
 
+import {
+  describeHostAccess,
+  type HostAccess,
+  hostAccessOf,
+} from '../../../core/access/host-access.ts';
 import type { Scope } from '../../../core/access/principal.ts';
 import { scopeOfInstance, scopeOfName } from '../../../core/access/scopes.ts';
 import { parentKey } from '../../../core/base/parent-key.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import { instanceView, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import type { DebugOrder } from './schema.ts';
 
 export interface DebugTarget {
   readonly instance: string;
@@ -37,9 +43,22 @@ export function targetOfUser(
   return choose(context, candidates, `service ${name}`);
 }
 
-/** `assignment`: the id of the instance at the parent. Throws a `CodedError`. */
-export function targetOfParent(context: ViewContext, assignment: string): DebugTarget {
-  return choose(context, context.state.instancesOf(parentKey(assignment)), assignment);
+/** Chooses a copy of the parent's instance that the user may enter (HA2). Throws a `CodedError`. */
+export function targetOfParent(
+  context: ViewContext,
+  { hostAccess, instance }: Pick<DebugOrder, 'hostAccess' | 'instance'>,
+): DebugTarget {
+  const { state } = context;
+  const copies = state.instancesOf(parentKey(instance));
+  const isChecked = (access: HostAccess) =>
+    hostAccess?.includes(describeHostAccess(access)) ?? true;
+  const allowed = copies.filter((copy) => hostAccessOf(state.specOf(copy)).every(isChecked));
+  if (allowed.length === 0 && copies.length > 0)
+    throw new CodedError(
+      'forbidden',
+      `${instance} still runs an earlier version with other access to machines; wait for its update`,
+    );
+  return choose(context, allowed, instance);
 }
 
 function guessKind(name: string): string {

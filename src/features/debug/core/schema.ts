@@ -46,6 +46,11 @@ export const debugOrderSchema = z.object({
   /** Who has asked for it, for events: `token k3x9`. */
   actor: z.string().check(z.regex(/^[ -~]{1,400}$/)),
   action: debugActionSchema,
+  /**
+   * The host access for which the user was checked, as `describeHostAccess` names it. A cluster
+   * enters no copy that has more. Missing: the user may use any.
+   */
+  hostAccess: z.optional(z.array(z.string())),
 });
 export type DebugOrder = z.output<typeof debugOrderSchema>;
 

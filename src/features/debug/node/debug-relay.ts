@@ -10,7 +10,7 @@ import { join } from '../../../adapters/streams/join.ts';
 import type { StreamRequest } from '../../../adapters/streams/tunnel.ts';
 import { isAllowed, type Principal, type Scope } from '../../../core/access/principal.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { refuseEntry } from '../../../core/orchestrator/access/host-requests.ts';
+import { listCheckedAccess, refuseEntry } from '../../../core/orchestrator/access/host-requests.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import {
@@ -60,14 +60,17 @@ export class DebugRelay {
     const isReachable = (scope: Scope) => isAllowed(principal, 'instances.exec', scope);
     const target = targetOfUser(context, order.instance, isReachable);
     // A forwarded port gives no more than a connection to the program.
-    const refusal =
-      order.action.type !== 'forward' && refuseEntry(context.state, principal, target.instance);
+    const isEntry = order.action.type !== 'forward';
+    const refusal = isEntry && refuseEntry(context.state, principal, target.instance);
     if (refusal) throw new CodedError(refusal.code, refusal.what, refusal.details);
+    const hostAccess = isEntry
+      ? listCheckedAccess(context.state, principal, target.instance)
+      : undefined;
     this.#webSockets.handleUpgrade(request, request.socket, Buffer.alloc(0), (webSocket) => {
       let stream: Duplex | undefined;
       const user = new DebugSocket(webSocket, () => stream && sendHeartbeat(stream));
       void user.send(controlFrame({ type: 'chosen', instance: target.instance }));
-      this.#open(target, order, sender)
+      this.#open(target, { ...order, hostAccess }, sender)
         .then((opened) => {
           stream = opened;
           if (user.isOpen) webSocket.once('close', () => reset(opened));
@@ -85,7 +88,7 @@ export class DebugRelay {
     const parent = request.accept();
     try {
       const order = parseOrder(request.headers[DEBUG_HEADER]);
-      const target = targetOfParent(this.#context(), order.instance);
+      const target = targetOfParent(this.#context(), order);
       const child = await this.#open(target, { ...order, actor: `${order.actor} of the parent` });
       if (parent.destroyed) reset(child);
       else join(parent, child);

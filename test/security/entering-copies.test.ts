@@ -1,0 +1,52 @@
+/** `exec` through the root, while a site still runs a version with more access to its machine. */
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Deployment, startDeployment } from '../rig/deployment.ts';
+
+const BOUND_MS = 120_000;
+
+let site: Deployment;
+beforeAll(async () => {
+  site = await startDeployment({ clusters: { ulm: 1 } });
+}, 240_000);
+afterAll(() => site?.close());
+
+const cli = (...words: string[]) => site.cli('--context', 'root', ...words);
+
+async function succeed(...words: string[]): Promise<string> {
+  const { exitCode, stderr, stdout } = await cli(...words);
+  expect(exitCode, stderr).toBe(0);
+  return stdout.trim();
+}
+
+async function writeManifest(fields: object): Promise<void> {
+  const program = { runtime: 'process', command: ['sleep', '1000000'] };
+  const spec = { ...program, replicas: 'per-cluster', update: { provenAfter: '0s' }, ...fields };
+  const manifest = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'gpio' }, spec };
+  await writeFile(join(site.directory, 'gpio.yaml'), JSON.stringify(manifest));
+}
+
+test('HA2: a developer cannot enter an instance by replacing its spec', async () => {
+  const created = await succeed('user', 'create', 'ada', '--role', 'developer', '-o', 'json');
+  const asAda = ['--token', JSON.parse(created).token];
+  const exec = ['exec', 'gpio', '--', 'id', '-un'];
+  await writeManifest({ user: 'nobody' });
+  await succeed('apply', '-f', 'gpio.yaml', '--wait');
+  // The cordon defers the update, so the old instance keeps running.
+  await succeed('node', 'cordon', 'ulm/ulm-1');
+  await writeManifest({});
+  await succeed(...asAda, 'apply', '-f', 'gpio.yaml');
+  const isDeferred = async () => /is cordoned/.test(await succeed('get', 'services', '-o', 'json'));
+  await site.until('the site defers the update', isDeferred, BOUND_MS);
+
+  expect(await cli(...asAda, ...exec)).toMatchObject({
+    stdout: '',
+    stderr: expect.stringContaining('still runs an earlier version with other access'),
+  });
+  expect(await succeed(...exec)).toBe('nobody');
+
+  await succeed('node', 'uncordon', 'ulm/ulm-1');
+  const enters = async () => (await cli(...asAda, 'exec', 'gpio', '--', 'true')).exitCode === 0;
+  await site.until('the developer enters the new version', enters, BOUND_MS);
+}, 360_000);
