@@ -19,10 +19,16 @@ export function knobsOfCase({ round }: ShopCase): Partial<ShopKnobs> {
   return { rounds: [round], areWorkersOnly: true };
 }
 
-const FORGETS_UNAVAILABLE_NODES: SourceFault = {
+export const FORGETS_UNAVAILABLE_NODES: SourceFault = {
   file: 'src/core/capacity/summaries.ts',
   find: 'return { ...NO_NODES, unavailable };',
   replace: 'return NO_NODES;',
+};
+
+export const REPLACES_MISSING_VOLUMES: SourceFault = {
+  file: 'src/services/volumes/core/volume-check.ts',
+  find: "return { action: 'wait', problem: describeProblem(disk) };",
+  replace: "return { action: 'create' };",
 };
 
 export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
@@ -39,13 +45,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
   },
   'a database does not start without its disk': {
     round: { steps: ['bootWithoutDisk'], site: 'jena' },
-    reverts: [
-      {
-        file: 'src/services/volumes/core/volume-check.ts',
-        find: "return { action: 'wait', problem: describeProblem(disk) };",
-        replace: "return { action: 'create' };",
-      },
-    ],
+    reverts: [REPLACES_MISSING_VOLUMES],
     caught: /SH1: \S+ on jena lacks \d+ of \d+ sales/,
   },
   'a micro cloud keeps an offline box that has the database': {

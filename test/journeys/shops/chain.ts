@@ -6,7 +6,6 @@ import { buildMosquittoImage } from '../../rig/mosquitto-image.ts';
 import type { Network, NetworkHost } from '../../rig/network.ts';
 import { buildPostgresImage } from '../../rig/postgres-image.ts';
 import { rawRequest } from '../../rig/raw-request.ts';
-import { PROGRAM } from '../../rig/tendril-process.ts';
 import {
   BOXES,
   type BoxName,
@@ -31,20 +30,27 @@ export function routerOf(site: ShopName): string {
   return `${site}-router`;
 }
 
+interface ChainPaths {
+  readonly disks: string;
+  readonly logs: string;
+  /** The `tendril` that the machines and the operator run. */
+  readonly program: string;
+}
+
 export class ShopChain {
   readonly network: Network;
   readonly #timeline: Timeline;
-  readonly #folders: { readonly disks: string; readonly logs: string };
+  readonly #paths: ChainPaths;
   readonly #machines = new Map<MachineName, ShopMachine>();
   #access = { address: '', localPort: 0, token: '', caPem: '' };
 
   constructor(
     components: { readonly network: Network; readonly timeline: Timeline },
-    folders: { readonly disks: string; readonly logs: string },
+    paths: ChainPaths,
   ) {
     this.network = components.network;
     this.#timeline = components.timeline;
-    this.#folders = folders;
+    this.#paths = paths;
   }
 
   machine(name: MachineName): ShopMachine {
@@ -103,8 +109,9 @@ export class ShopChain {
     const machine = new ShopMachine(this.network, {
       name,
       host,
-      folder: join(this.#folders.disks, name),
-      logPath: join(this.#folders.logs, `${name}.log`),
+      program: this.#paths.program,
+      folder: join(this.#paths.disks, name),
+      logPath: join(this.#paths.logs, `${name}.log`),
       onCrash: (status) => this.#timeline.reportViolation(`tendril exited on ${name} (${status})`),
     });
     this.#machines.set(name, machine);
@@ -114,11 +121,17 @@ export class ShopChain {
   /** Runs the command line at the root once. Rejects with its output if it fails. */
   async tryTendril(...words: string[]): Promise<string> {
     const { address, token } = this.#access;
-    const command = `$ tendril ${words.join(' ')}`.replaceAll(`${this.#folders.disks}/`, '');
+    const command = `$ tendril ${words.join(' ')}`.replaceAll(`${this.#paths.disks}/`, '');
     const env = [`TENDRIL_SERVER=${urlOf(address)}`, `TENDRIL_TOKEN=${token}`, 'HOME=/run'];
     this.#timeline.note(command);
     try {
-      return await this.machine(HQ).run('env', ...env, process.execPath, PROGRAM, ...words);
+      return await this.machine(HQ).run(
+        'env',
+        ...env,
+        process.execPath,
+        this.#paths.program,
+        ...words,
+      );
     } catch (error) {
       const { stdout = '', stderr = String(error) } = error as Record<string, string>;
       const failure = `${command} failed: ${stdout}${stderr}`.trim().replaceAll('\n', ' | ');

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { EventView } from '../../../src/core/model/views/views.ts';
 import { Network } from '../../rig/network.ts';
-import { ensureBuilt } from '../../rig/tendril-process.ts';
+import { ensureBuilt, PROGRAM } from '../../rig/tendril-process.ts';
 import { Application, type ShopSettings } from './application.ts';
 import { ShopChain, settleAll } from './chain.ts';
 import { BOXES, SERVICES, SITES } from './layout.ts';
@@ -36,16 +36,26 @@ export interface Journey {
   readonly scratch: string;
 }
 
-/** `onlyRounds`: the numbers of the rounds to run, counted from 1. By default all run. */
-export async function runJourney(seed: number, onlyRounds?: readonly number[]): Promise<void> {
-  await ensureBuilt();
+export interface JourneyOptions {
+  /** The numbers of the rounds to run, counted from 1. By default all run. */
+  readonly onlyRounds?: readonly number[] | undefined;
+  /** The path of the `tendril` to test. By default it is the one that this checkout builds. */
+  readonly program?: string;
+}
+
+export async function runJourney(seed: number, options: JourneyOptions = {}): Promise<void> {
+  const { onlyRounds, program = PROGRAM } = options;
+  if (program === PROGRAM) await ensureBuilt();
   const { rounds, settings } = planJourney(seed);
   const folder = await mkdtemp(join(tmpdir(), `tendril-shops-${seed}-`));
   const [disks, logs] = [join(folder, 'disks'), join(folder, 'logs')];
   await chmod(folder, 0o755);
   await mkdir(logs);
   const timeline = new Timeline(join(logs, 'timeline'));
-  const chain = new ShopChain({ network: await Network.open(), timeline }, { disks, logs });
+  const chain = new ShopChain(
+    { network: await Network.open(), timeline },
+    { disks, logs, program },
+  );
   let journey: Journey | undefined;
   const play = async () => {
     timeline.note(`seed ${seed}: ${JSON.stringify(settings)}`);

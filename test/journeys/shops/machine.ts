@@ -13,7 +13,6 @@ import { must } from '../../../src/core/base/assert.ts';
 import { answers } from '../../rig/docker.ts';
 import { removeInstanceGroups } from '../../rig/instance-processes.ts';
 import type { Network, NetworkHost } from '../../rig/network.ts';
-import { PROGRAM } from '../../rig/tendril-process.ts';
 import { until } from '../../rig/until.ts';
 import { HQ, type MachineName } from './layout.ts';
 
@@ -37,6 +36,8 @@ while :; do sleep 3600 & wait; done`;
 export interface ShopMachineInit {
   readonly name: MachineName;
   readonly host: NetworkHost;
+  /** The path of `tendril`. */
+  readonly program: string;
   /** Its disk. */
   readonly folder: string;
   readonly logPath: string;
@@ -125,7 +126,8 @@ export class ShopMachine {
   /** Resolves when `tendril` is up. Only the first start needs flags. */
   async startTendril(...flags: string[]): Promise<void> {
     const up = ['up', '--data-dir', this.dataDirectory, '--no-save-context', ...flags];
-    const words = [...this.#enter(), process.execPath, PROGRAM, ...up, '--log-format', 'json'];
+    const { program } = this.#init;
+    const words = [...this.#enter(), process.execPath, program, ...up, '--log-format', 'json'];
     const tendril = spawn('nsenter', words, {
       env: { PATH: process.env.PATH },
       stdio: ['ignore', 'ignore', 'pipe'],

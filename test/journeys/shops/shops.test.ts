@@ -7,13 +7,13 @@ import { MAIN_SEED, parseNumbers } from './seeds.ts';
 const seeds =
   parseNumbers(process.env.TENDRIL_JOURNEY_SEEDS) ??
   Array.from({ length: series(1, 20) }, (_, index) => (index === 0 ? MAIN_SEED : index));
-const rounds = parseNumbers(process.env.TENDRIL_JOURNEY_ROUNDS);
+const onlyRounds = parseNumbers(process.env.TENDRIL_JOURNEY_ROUNDS);
 
 // A journey mostly waits, so three fit on two cores.
 vi.setConfig({ maxConcurrency: 3 });
 
 test.concurrent.each(seeds)(
   'the shops keep selling and lose no sale, with seed %i',
-  (seed) => runJourney(seed, rounds),
+  (seed) => runJourney(seed, { onlyRounds }),
   2 * JOURNEY_LIMIT_MS,
 );
