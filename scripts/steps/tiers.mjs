@@ -39,6 +39,7 @@ const TIERS = [
   { prefix: 'test/security/', tier: 'faults' },
   { prefix: 'test/fuzz/', tier: 'faults' },
   { prefix: 'test/broken/', tier: 'faults' },
+  { prefix: 'test/long/broken-journeys.test.ts', tier: 'long' },
   { prefix: 'test/long/', tier: 'long', isRetried: true },
 ];
 
