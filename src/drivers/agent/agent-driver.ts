@@ -23,7 +23,7 @@ import type { RuntimeName } from '../../core/model/spec/service.ts';
 import { ArtifactLoader } from '../../features/artifacts/node/artifact-loader.ts';
 import { ObjectSockets } from '../../features/artifacts/node/object-sockets.ts';
 import { TaskLoader } from '../../features/tasks/node/task-loader.ts';
-import type { Runtime } from '../../ports/runtime.ts';
+import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
 import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
 import { UsageMeter } from '../../services/self-organising/node/usage-meter.ts';
@@ -81,6 +81,8 @@ export class AgentDriver {
     for (const effect of this.core.step(this.#components.clock.nowMs(), input))
       this.#perform(effect);
   });
+  /** By instance whose start is under way: the exit of its program, if it has already exited. */
+  readonly #earlyExits = new Map<string, RuntimeExit | null>();
   #cancelWake: (() => void) | null = null;
   #isClosed = false;
   #hasFailed = false;
@@ -107,10 +109,7 @@ export class AgentDriver {
     this.#runtimes = new NodeRuntimes(
       { ...components, output },
       {
-        exited: (id, { exitCode, reason }) => {
-          this.#networks.exited(id);
-          this.#handle({ type: 'instanceExited', id, exitCode, reason });
-        },
+        exited: (id, exit) => this.#exited(id, exit),
         appeared: (runtime, found) => this.#handle({ type: 'runtimeAppeared', runtime, found }),
         failed: this.#failed,
       },
@@ -345,7 +344,7 @@ export class AgentDriver {
         this.#handleOutcome(this.#runner.stage(effect, (input) => this.#handle(input)));
         return;
       case 'startInstance':
-        this.#handleOutcome(this.#runner.start(effect, (input) => this.#handle(input)));
+        this.#start(effect);
         return;
       case 'noteReady':
         this.#starts.ready(effect.id);
@@ -380,6 +379,33 @@ export class AgentDriver {
       default:
         unreachable(effect);
     }
+  }
+
+  #start(effect: Extract<AgentEffect, { type: 'startInstance' }>): void {
+    const { id } = effect.assignment;
+    this.#earlyExits.set(id, null);
+    this.#runner
+      .start(effect, (input) => this.#handle(input))
+      .then((outcome) => {
+        const exit = this.#earlyExits.get(id);
+        this.#earlyExits.delete(id);
+        this.#handle(outcome);
+        if (exit && outcome.type === 'instanceStarted') this.#exited(id, exit);
+      })
+      .catch(this.#failed);
+  }
+
+  /**
+   * A start continues after the program runs, for example with its firewall rules. The core ignores
+   * exits until it has the outcome of the start, so an early exit has to wait for that.
+   */
+  #exited(id: string, exit: RuntimeExit): void {
+    if (this.#earlyExits.has(id)) {
+      this.#earlyExits.set(id, exit);
+      return;
+    }
+    this.#networks.exited(id);
+    this.#handle({ type: 'instanceExited', id, exitCode: exit.exitCode, reason: exit.reason });
   }
 
   #handleOutcome(outcome: Promise<AgentInput>): void {
