@@ -215,6 +215,10 @@ export interface WritablePlace {
   readonly path: string;
   /** Set if the runtime knows the size. */
   readonly bytes?: number;
+  /**
+   * Counts only if it is on the disk of the data directory, and does not contain that directory.
+   */
+  readonly isHostFolder?: boolean;
 }
 
 /** The files of an instance as tar archives. Relative paths begin at its working directory. */

@@ -95,3 +95,13 @@ test("a task above its namespace's quota at the root is stopped, and its files g
   await site.until('its files are gone', async () => (await filled())?.stdout === '', WAIT_MS);
   expect((await site.running('root', 'db', 1, WAIT_MS))[0]?.restarts).toBe(0);
 });
+
+test('a service without a limit stops when it fills the disk, and the database runs on', async () => {
+  await site.remove('root', 'hog');
+  // This disk fills in milliseconds, which could be before the node counts the start as complete.
+  const script = 'sleep 5; cat /dev/zero >fill; sleep 1000000';
+  const resources = { memory: '256Mi' }; // files on a tmpfs count as the writer's memory
+  await site.apply('root', 'hog', { command: ['sh', '-c', script], resources });
+  await untilHog('FAILED', 'and has no resources.disk');
+  expect((await site.running('root', 'db', 1, WAIT_MS))[0]?.restarts).toBe(0);
+});

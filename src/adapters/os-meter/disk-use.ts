@@ -1,9 +1,10 @@
-/** Measures the folders of instances and tasks. Loaded when the first one has a disk limit. */
+/** Measures the folders of instances and tasks. Loaded on first use. */
 import { execFile } from 'node:child_process';
 import { lstat, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { DiskUse } from '../../core/model/messages/disk-use.ts';
+import { overlaps } from '../../core/model/spec/host-folders.ts';
 import type { WritablePlace } from '../../ports/runtime.ts';
 
 /** Relative paths begin at `directory`, the data directory. */
@@ -16,6 +17,7 @@ export async function measurePlaces(
   for (const place of places) {
     const path = resolve(directory, place.path);
     const found = await lstat(path).catch(() => null);
+    if (place.isHostFolder && (found?.dev !== dev || overlaps(path, resolve(directory)))) continue;
     const bytes = place.bytes ?? (found ? await measureFolder(path) : 0);
     use.bytes += bytes;
     // The folders of a container engine may be closed to this user.

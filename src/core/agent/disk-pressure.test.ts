@@ -30,8 +30,12 @@ class Disk {
       const ids = this.pressure.check(this.nowMs, this.#space(), this.workloads);
       if (ids.length === 0) continue;
       this.measurements += 1;
-      const useOf = (mi = 0) => ({ bytes: mi * MI, localBytes: mi * MI });
-      const uses = new Map(ids.map((id) => [id, useOf(this.used[id])]));
+      const useOf = (id: string, mi = 0) => ({
+        bytes: mi * MI,
+        localBytes: mi * MI,
+        keepsData: id === 'db',
+      });
+      const uses = new Map(ids.map((id) => [id, useOf(id, this.used[id])]));
       this.pressure.measured(this.nowMs, 10, this.#space(), uses);
     }
     return [...this.pressure.stops.keys()];
@@ -85,6 +89,63 @@ describe('DK3', () => {
   });
 });
 
+describe('DK6', () => {
+  test('stops a workload without a limit that fills the disk, but only at the end', () => {
+    const disk = new Disk({ db: 300, other: 300 }).run('db', 0).run('hog', 0);
+    disk.use({}, 3_600);
+    for (const hog of [50, 200, 350]) expect(disk.use({ hog })).toEqual([]);
+    expect(disk.use({ db: 305, hog: 390 })).toEqual(['hog']);
+    expect(disk.pressure.stops.get('hog')).toContain('uses 390Mi, and has no resources.disk');
+    expect(disk.use({ db: 310 }, 3_600)).toEqual(['hog']);
+  });
+
+  test('stops a new workload that fills the disk between two checks', () => {
+    expect(new Disk({ other: 500 }).run('hog', 0).use({ hog: 500 })).toEqual(['hog']);
+  });
+
+  test('notices a disk that is full again soon after it had room', () => {
+    const disk = new Disk({ db: 200, other: 800 }).run('db', 0);
+    disk.use({}, 2);
+    disk.use({ other: 0 }, 2);
+    expect(disk.run('hog', 0).use({ hog: 800 })).toEqual(['hog']);
+  });
+
+  test('counts space that was freed just after the start of a workload', () => {
+    const disk = new Disk({ db: 200, other: 800 }).run('db', 0);
+    disk.use({}, 2);
+    disk.run('hog', 0).use({ other: 0 }, 2);
+    expect(disk.use({ hog: 800 })).toEqual(['hog']);
+  });
+
+  test.each(['db', 'till'])('%s runs on when another program fills the disk', (id) => {
+    const disk = new Disk({ [id]: 600 }).run(id, 0);
+    disk.use({}, 3_600);
+    expect(disk.use({ other: 380 })).toEqual([]);
+    expect(disk.use({ [id]: 620 }, 3_600)).toEqual([]);
+  });
+
+  test('a database that takes the last space stops only if it holds most of the disk', () => {
+    const stopped = [100, 600].map((db) => {
+      const disk = new Disk({ db, other: 800 - db }).run('db', 0);
+      disk.use({}, 3_600);
+      return [50, 120, 190].flatMap((growth) => disk.use({ db: db + growth }));
+    });
+    expect(stopped).toEqual([[], ['db']]);
+  });
+
+  test('a host folder that begins to count is no growth', () => {
+    const disk = new Disk({ db: 100, folder: 850 }).run('db', 200);
+    disk.use({}, 3_600);
+    disk.workloads[0] = {
+      id: 'db',
+      declaredBytes: 200 * MI,
+      quotaBytes: null,
+      hostFolders: ['/srv'],
+    };
+    expect(disk.use({ db: 950, folder: 0 }, 3_600)).toEqual([]);
+  });
+});
+
 test('DK4: a stopped workload returns only with room, or within its limit', () => {
   const disk = new Disk().run('hog', 10);
   expect(disk.use({ hog: 500, other: 450 })).toEqual(['hog']);
@@ -97,9 +158,11 @@ test('DK4: a stopped workload returns only with room, or within its limit', () =
 
 test('DK5: an idle node rarely measures, and never without a limit', () => {
   const [limited, unlimited] = [new Disk().run('db', 500), new Disk().run('db', 0)];
-  limited.use({ db: 100 }, 100);
-  limited.measurements = 0;
-  for (const disk of [limited, unlimited]) disk.use({ db: 100 }, 3_600);
+  for (const disk of [limited, unlimited]) {
+    disk.use({ db: 100 }, 100);
+    disk.measurements = 0;
+    disk.use({ db: 100 }, 3_600);
+  }
   expect([limited.measurements, unlimited.measurements]).toEqual([4, 0]);
 });
 

@@ -3,12 +3,15 @@
  * and which one stops because the disk is nearly full (ADR 0050). A stop frees no space. It only
  * ends the growth, so only a workload that grows is stopped.
  *
- *  DK3. A workload stops only if the disk is low, it is above its limit, and it has taken a good
- *       part of the space that was recently left. Of those, the one furthest above stops.
+ *  DK3. A workload with a limit stops only if the disk is low, it is above its limit, and it has
+ *       taken a good part of the space that was recently left. The one furthest above stops.
  *  DK4. A stopped workload stays stopped until there is room again, or it is within its limit.
  *  DK5. While the free space does not change, a workload that is not new is measured only
- *       every `IDLE_MS`.
+ *       every `IDLE_MS`, and never if it has no limit.
+ *  DK6. A workload without a limit stops only if the disk is almost full and it has caused most of
+ *       the recent loss of space. If it keeps data, it must also hold most of the used space.
  */
+import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits/limits.ts';
 import { formatBytes, roundBytes } from '../base/quantity.ts';
 import type { DiskCapacity, DiskUse, DiskVerdict } from '../model/messages/disk-use.ts';
@@ -20,6 +23,8 @@ export interface DiskWorkload {
   readonly declaredBytes: number;
   /** The `disk` quota of its namespace, which is the limit of a workload that declares none. */
   readonly quotaBytes: number | null;
+  /** The host folders that count towards its use. */
+  readonly hostFolders?: readonly string[];
 }
 
 /** The free space at one time, and what a workload had then. Null: it was not measured yet. */
@@ -33,6 +38,8 @@ interface Tracked {
   use: DiskUse | null;
   /** The checks since it has had a limit. */
   checks: number;
+  /** The checks since it has started. */
+  age: number;
   /** Growth is counted from `older`. Every `BASELINE_MS`, `newer` takes its place. */
   older: Baseline;
   newer: Baseline;
@@ -53,6 +60,14 @@ function lowBytesOf({ totalBytes }: DiskCapacity): number {
   return Math.min(totalBytes / 10, limits.lowDiskMaxBytes);
 }
 
+/**
+ * For workloads without a limit: the change of free space after which they are measured, the least
+ * growth that counts, and the free space below which they can be stopped.
+ */
+function stepBytesOf(space: DiskCapacity): number {
+  return lowBytesOf(space) / 4;
+}
+
 export class DiskPressure implements DiskVerdict {
   readonly warnings = new Map<string, string>();
   readonly stops = new Map<string, string>();
@@ -60,12 +75,15 @@ export class DiskPressure implements DiskVerdict {
   #space: DiskCapacity;
   #baselineMs: number;
   #isMeasuringAll = false;
+  /** The free space when the workloads without a limit were last measured. */
+  #unlimitedFreeBytes: number;
   #measured = { atMs: Number.NEGATIVE_INFINITY, tookMs: 0, freeBytes: 0, wasLow: false };
 
   /** `nowMs`: from a clock that never goes back. `stopped`: ids from before a restart. */
   constructor(nowMs: number, space: DiskCapacity, stopped: readonly string[]) {
     this.#space = space;
     this.#baselineMs = nowMs;
+    this.#unlimitedFreeBytes = space.freeBytes;
     for (const id of stopped)
       this.stops.set(id, `stopped because the disk is nearly full; ${this.#describeRoom()}`);
   }
@@ -75,12 +93,20 @@ export class DiskPressure implements DiskVerdict {
     this.#track(workloads);
     this.#space = space;
     if (space.freeBytes >= 2 * lowBytesOf(space)) this.stops.clear(); // DK4
+    // The disk may have room only between two measurements, and then be as full as before.
+    if (!this.#isLow) this.#measured.wasLow = false;
     // While the disk is low, growth adds up, so that a slow leak is found too.
     if (!this.#isLow && nowMs - this.#baselineMs >= BASELINE_MS) this.#advanceBaselines(nowMs);
-    const limited = [...this.#tracked.values()].filter((one) => limitOf(one.workload) !== null);
     this.#isMeasuringAll = this.#isDue(nowMs);
-    return limited
-      .filter(({ checks }) => this.#isMeasuringAll || EARLY_CHECKS.includes(checks))
+    const hasMoved = Math.abs(space.freeBytes - this.#unlimitedFreeBytes) >= stepBytesOf(space);
+    const areUnlimitedDue = this.#isMeasuringAll && (hasMoved || this.#isLow);
+    if (areUnlimitedDue) this.#unlimitedFreeBytes = space.freeBytes;
+    return [...this.#tracked.values()]
+      .filter(({ checks, workload }) =>
+        limitOf(workload) === null
+          ? areUnlimitedDue
+          : this.#isMeasuringAll || EARLY_CHECKS.includes(checks),
+      )
       .map(({ workload }) => workload.id);
   }
 
@@ -99,8 +125,8 @@ export class DiskPressure implements DiskVerdict {
       const tracked = this.#tracked.get(id);
       if (!tracked) continue;
       tracked.use = use;
-      tracked.older = withUse(tracked.older, use, space);
-      tracked.newer = withUse(tracked.newer, use, space);
+      tracked.older = withUse(tracked.older, tracked, use, space);
+      tracked.newer = withUse(tracked.newer, tracked, use, space);
       this.#judge(tracked);
     }
     if (this.#isLow && this.#isMeasuringAll) this.#stopWorst(nowMs);
@@ -116,7 +142,9 @@ export class DiskPressure implements DiskVerdict {
     const pausedMs = nowMs - atMs;
     const hasChanged = Math.abs(this.#space.freeBytes - freeBytes) >= NOISE_BYTES;
     if (this.#isLow && !wasLow) return true;
-    const isAnyNew = [...this.#tracked.values()].some(({ checks }) => checks === 1);
+    const isAnyNew = [...this.#tracked.values()].some(
+      ({ age, checks }) => age === 1 || checks === 1,
+    );
     if (this.#isLow && (hasChanged || isAnyNew)) return pausedMs >= tookMs * PAUSE_FACTOR.urgent;
     return pausedMs >= Math.max(hasChanged ? MEASURE_MS : IDLE_MS, tookMs * PAUSE_FACTOR.roomy);
   }
@@ -129,8 +157,18 @@ export class DiskPressure implements DiskVerdict {
     const first = { freeBytes: this.#space.freeBytes, localBytes: null };
     for (const workload of workloads) {
       const known = this.#tracked.get(workload.id);
-      const tracked = known ?? { workload, use: null, checks: 0, older: first, newer: first };
+      // Measurements of other folders are not comparable: the difference would count as growth.
+      const tracked =
+        known && isEqual(known.workload.hostFolders, workload.hostFolders)
+          ? known
+          : { workload, use: null, checks: 0, age: known?.age ?? 0, older: first, newer: first };
       tracked.workload = workload;
+      tracked.age += 1;
+      // Space that was freed before the first measurement may have gone to this workload too.
+      if (tracked.use === null && first.freeBytes > tracked.older.freeBytes) {
+        tracked.older = first;
+        tracked.newer = first;
+      }
       if (limitOf(workload) !== null) tracked.checks += 1;
       this.#tracked.set(workload.id, tracked);
       this.#judge(tracked);
@@ -146,19 +184,21 @@ export class DiskPressure implements DiskVerdict {
     else this.warnings.delete(id);
   }
 
-  /** DK3. */
+  /** DK3 and DK6. */
   #stopWorst(nowMs: number): void {
     const lowBytes = lowBytesOf(this.#space);
-    const hasGrown = ({ older, use }: Tracked) =>
-      use !== null &&
-      use.localBytes - (older.localBytes ?? use.localBytes) >=
-        Math.max(NOISE_BYTES, Math.min(older.freeBytes, lowBytes) / 4);
-    const [worst] = [...this.#tracked.values()]
+    const hasGrown = (one: Tracked) =>
+      growthOf(one) >= Math.max(NOISE_BYTES, Math.min(one.older.freeBytes, lowBytes) / 4);
+    const running = [...this.#tracked.values()].filter(
+      ({ workload }) => !this.stops.has(workload.id),
+    );
+    const [furthest] = running
       .filter((one) => (excessOf(one) ?? 0) > 0 && hasGrown(one))
-      .filter(({ workload }) => !this.stops.has(workload.id))
       .sort((a, b) => (excessOf(b) ?? 0) - (excessOf(a) ?? 0));
+    const worst = furthest ?? running.find((one) => fillsDiskWithoutLimit(one, this.#space));
     if (!worst?.use) return;
-    const use = `it uses ${roundBytes(worst.use.bytes)}, above ${describeLimit(worst.workload)}`;
+    const limit = furthest ? `above ${describeLimit(worst.workload)}` : 'and has no resources.disk';
+    const use = `it uses ${roundBytes(worst.use.bytes)}, ${limit}`;
     const reason = `stopped because the disk is nearly full: ${use}; ${this.#describeRoom()}`;
     this.stops.set(worst.workload.id, reason);
     // The disk stays low. Another workload stops only for what it writes from now on.
@@ -170,7 +210,7 @@ export class DiskPressure implements DiskVerdict {
     this.#baselineMs = nowMs;
     for (const tracked of this.#tracked.values()) {
       tracked.older = tracked.newer;
-      const localBytes = limitOf(tracked.workload) === null ? null : tracked.use?.localBytes;
+      const localBytes = tracked.use?.localBytes;
       tracked.newer = { freeBytes: this.#space.freeBytes, localBytes: localBytes ?? null };
     }
   }
@@ -196,12 +236,34 @@ function excessOf({ use, workload }: Tracked): number | null {
   return use === null || limit === null ? null : use.bytes - limit;
 }
 
+function growthOf({ older, use }: Tracked): number {
+  return use === null ? 0 : use.localBytes - (older.localBytes ?? use.localBytes);
+}
+
+/** DK6. */
+function fillsDiskWithoutLimit(tracked: Tracked, space: DiskCapacity): boolean {
+  const { older, use, workload } = tracked;
+  const stepBytes = stepBytesOf(space);
+  if (use === null || limitOf(workload) !== null || space.freeBytes >= stepBytes) return false;
+  const growth = growthOf(tracked);
+  if (growth < stepBytes || growth <= (older.freeBytes - space.freeBytes) / 2) return false;
+  return !use.keepsData || use.localBytes > (space.totalBytes - space.freeBytes) / 2;
+}
+
 /**
  * A new instance may have an old volume. It cannot have written more than the disk has lost since
- * the baseline, so the rest of its first measurement is no growth.
+ * the baseline, so the rest of its first measurement is no growth. A workload without a limit may
+ * be old at its first measurement, and then none of that measurement is growth.
  */
-function withUse(baseline: Baseline, { localBytes }: DiskUse, space: DiskCapacity): Baseline {
+function withUse(
+  baseline: Baseline,
+  { age, workload }: Tracked,
+  { localBytes }: DiskUse,
+  space: DiskCapacity,
+): Baseline {
   if (baseline.localBytes !== null) return baseline;
+  if (limitOf(workload) === null && age > Math.max(...EARLY_CHECKS))
+    return { freeBytes: space.freeBytes, localBytes };
   const lostBytes = Math.max(0, baseline.freeBytes - space.freeBytes);
   return { ...baseline, localBytes: Math.max(0, localBytes - lostBytes) };
 }

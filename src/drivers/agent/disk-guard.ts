@@ -9,7 +9,8 @@ import { DiskPressure, type DiskWorkload } from '../../core/agent/disk-pressure.
 import { isEqual } from '../../core/base/equal.ts';
 import { DiskQuotas } from '../../core/model/messages/disk-quotas.ts';
 import type { DiskUse, DiskVerdict } from '../../core/model/messages/disk-use.ts';
-import { volumeOwner } from '../../core/model/spec/volume.ts';
+import { exclusiveFoldersOf } from '../../core/model/spec/host-folders.ts';
+import { hasState, IMAGE_VOLUMES, volumeOwner } from '../../core/model/spec/volume.ts';
 import type { TaskLoader } from '../../features/tasks/node/task-loader.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { DiskMeter, Meter } from '../../ports/meter.ts';
@@ -35,6 +36,7 @@ interface MeasurableWorkload extends DiskWorkload {
   readonly runtime: () => Runtime;
   /** Relative to the data directory. Null: it has no volumes. */
   readonly volumeFolder: string | null;
+  readonly hasState: boolean;
 }
 
 export class DiskGuard {
@@ -107,14 +109,19 @@ export class DiskGuard {
     // A successor that waits for its turn has written nothing, but already names the volumes.
     const hasStarted = (id: string) =>
       this.#marked.has(id) || core.reports.get(id)?.state !== 'SCHEDULED_NODE';
-    for (const { id, service, spec } of core.assignments)
-      if (!workloads.has(id) && hasStarted(id))
+    const started = core.assignments.filter(({ id }) => hasStarted(id));
+    const stateful = started.filter(({ spec }) => hasState(spec));
+    const othersOf = (id: string) => stateful.flatMap((one) => (one.id === id ? [] : one.spec));
+    for (const { id, service, spec } of started)
+      if (!workloads.has(id))
         workloads.set(id, {
           id,
           declaredBytes: spec.resources.disk,
           quotaBytes: this.quotas.isEmpty ? null : this.quotas.bytesOf(scopeOfInstance(id)),
           runtime: () => runtimes.get(spec.runtime),
           volumeFolder: spec.volumes.length > 0 ? `volumes/${volumeOwner(id, service)}` : null,
+          hasState: hasState(spec),
+          hostFolders: hasState(spec) ? exclusiveFoldersOf(spec, othersOf(id)) : [],
         });
     for (const { declaredBytes, id, runtime } of tasks.running) {
       const quotaBytes = this.quotas.bytesOf(scopeOfAttempt(id));
@@ -124,6 +131,7 @@ export class DiskGuard {
         quotaBytes,
         runtime: () => runtime,
         volumeFolder: null,
+        hasState: false,
       });
     }
     return [...workloads.values()];
@@ -146,12 +154,18 @@ export class DiskGuard {
 }
 
 async function measure(workload: MeasurableWorkload, disk: DiskMeter): Promise<DiskUse> {
-  const { id, runtime, volumeFolder } = workload;
+  const { hostFolders = [], id, runtime, volumeFolder } = workload;
   const own = (await runtime().writablePlaces?.(id)) ?? [];
-  if (volumeFolder === null) return disk.measure(own);
+  const keepsData =
+    workload.hasState || own.some(({ path }) => path.includes(`/${IMAGE_VOLUMES}/`));
   // The volumes of a container's image are in this folder too, and must not count twice.
-  const outside = own.filter(({ path }) => !path.includes(`/${volumeFolder}/`));
-  return disk.measure([...outside, { path: volumeFolder }]);
+  const places =
+    volumeFolder === null
+      ? own
+      : [...own.filter(({ path }) => !path.includes(`/${volumeFolder}/`)), { path: volumeFolder }];
+  const mounted = hostFolders.map((path) => ({ path, isHostFolder: true }));
+  const { bytes, localBytes } = await disk.measure([...places, ...mounted]);
+  return { bytes, localBytes, keepsData };
 }
 
 function markerOf(id: string): string {

@@ -74,6 +74,23 @@ export function writableFoldersOf(spec: SpecWithMounts): string[] {
   return hostFoldersOf(spec).flatMap(({ isWritable, path }) => (isWritable ? path : []));
 }
 
+/**
+ * The writable folders of `spec` that none of the `others` can write to, without nested ones. Only
+ * their size can be attributed to the spec.
+ */
+export function exclusiveFoldersOf(
+  spec: SpecWithMounts,
+  others: readonly SpecWithMounts[],
+): string[] {
+  const own = [...new Set(writableFoldersOf(spec))];
+  const foreign = own.length > 0 ? others.flatMap(writableFoldersOf) : [];
+  return own.filter(
+    (path) =>
+      !own.some((outer) => outer !== path && isWithin(path, outer)) &&
+      !foreign.some((other) => overlaps(path, other)),
+  );
+}
+
 /** Whether one of the specs can write to a folder that the other one mounts. */
 export function sharesFolder(one: SpecWithMounts, other: SpecWithMounts): boolean {
   return hostFoldersOf(one).some((a) =>
