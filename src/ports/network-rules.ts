@@ -11,6 +11,11 @@ import type { PortSpec } from '../core/model/spec/service.ts';
  */
 export type Client = { readonly uid: number | null } | ContainerClient;
 
+/**
+ * For a container that is not running. Unlike null, which admits every container, it matches none.
+ */
+export const NO_ADDRESS = '0.0.0.0';
+
 export interface ContainerClient {
   readonly address: string | null;
   /**

@@ -2,7 +2,9 @@
  * Keeps the closed ports of a container closed while it starts (ADR 0055). The engine gives it an
  * address and a network namespace only when its program already runs.
  */
+
 import { hasOwnNetwork } from '../../core/model/spec/container.ts';
+import { NO_ADDRESS } from '../../ports/network-rules.ts';
 import type { Runtime, StartRequest } from '../../ports/runtime.ts';
 
 export async function startBehindFirewall<Result>(
@@ -23,8 +25,9 @@ export async function startBehindFirewall<Result>(
     if (warning) onWarning?.(warning);
     return result;
   } catch (error) {
-    // Otherwise these port numbers would stay blocked for the other containers.
-    await network.admit({ address: null }).catch(() => undefined);
+    // The rules for the start block its port numbers for other containers, and let those reach the
+    // services that it uses.
+    await network.admit({ address: NO_ADDRESS }).catch(() => undefined);
     throw error;
   }
 }

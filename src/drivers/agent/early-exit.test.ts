@@ -1,4 +1,3 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import type { RuntimeListener } from '../../ports/runtime.ts';
@@ -13,7 +12,8 @@ test('restarts a program that exits before its start has finished', async () => 
     },
     start: async ({ assignment }) => {
       if (++starts === 1) listener.exited(assignment.id, { exitCode: 1, reason: 'crashed' });
-      await delay(100); // as for the firewall rules of a container
+      // The driver learns of the exit first, as while it writes the firewall rules of a container.
+      await new Promise(setImmediate);
       return [];
     },
   });

@@ -6,6 +6,7 @@
  *
  * The address contains the port, so it belongs to one instance on the machine.
  */
+
 import * as z from 'zod/mini';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { must } from '../../../core/base/assert.ts';
@@ -24,6 +25,7 @@ import type {
   InstanceRules,
   NetworkRules,
 } from '../../../ports/network-rules.ts';
+import { NO_ADDRESS } from '../../../ports/network-rules.ts';
 import type { InstanceNetwork } from '../../../ports/runtime.ts';
 import type { Store } from '../../../ports/store.ts';
 import { DockerRulesCheck, type DockerRulesCheckComponents } from './docker-rules-check.ts';
@@ -31,8 +33,6 @@ import { FirewallGuard } from './firewall-guard.ts';
 import { type ServicePlace, ServiceProxy, type ServiceProxySupport } from './service-proxy.ts';
 
 const DOCUMENT = 'network-rules.json';
-/** For a container that has exited. Unlike null, which admits every container, it matches none. */
-const NO_ADDRESS = '0.0.0.0';
 const rulesSchema = z.object({
   client: z.union([
     z.object({ uid: z.nullable(z.int()) }),
@@ -136,7 +136,8 @@ export class InstanceNetworks {
     closed: readonly ClosedPort[],
   ): Promise<string | undefined> {
     const inside = closed.flatMap(({ containerPort }) => containerPort ?? []);
-    const isRunningContainer = 'address' in client && client.address !== null;
+    const isRunningContainer =
+      'address' in client && client.address !== null && client.address !== NO_ADDRESS;
     let problem: string | null = null;
     if (isRunningContainer && inside.length > 0) {
       // The rules for its start have to stay until it has rules of its own.
