@@ -28,6 +28,7 @@ const MOVERS: Readonly<Record<string, string>> = {
   'open-database.ts': 'damaged files',
   'remove-folder.ts': 'folders',
   'volume-filler.ts': 'folders',
+  'volume-mover.ts': 'the entries of a volume',
 };
 
 test('requests use sendRequest, and connections use dial', () => {

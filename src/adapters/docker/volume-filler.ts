@@ -5,9 +5,10 @@
  *
  *  D10. No instance starts with a partly filled volume, and a volume with data is never filled.
  */
-import { chmod, mkdir, open, opendir, readdir, rename, rm, stat } from 'node:fs/promises';
+import { chmod, mkdir, opendir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
+import { syncFolder } from '../../io/replace-file.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import { found, succeeded } from './engine/engine-http.ts';
@@ -93,11 +94,6 @@ async function replace(volume: string, copy: string): Promise<boolean> {
   }
   await syncFolder(dirname(volume));
   return true;
-}
-
-export async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
-  await folder.sync().finally(() => folder.close());
 }
 
 /** A folder that a program has closed to this user counts as filled. */

@@ -6,15 +6,16 @@
  *       kept data in a declared volume or in a `VOLUME` of its image.
  */
 import { existsSync } from 'node:fs';
-import { chmod, chown, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { chmod, chown, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { basename, join, relative } from 'node:path';
 import * as z from 'zod/mini';
 import { isEqual } from '../../core/base/equal.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { toAbsolutePath } from '../../core/model/spec/paths.ts';
+import { replaceFile, syncFolder } from '../../io/replace-file.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
-import { hasFiles, syncFolder } from './volume-filler.ts';
+import { hasFiles } from './volume-filler.ts';
 
 /** Where each declared volume was mounted last, newest first. */
 const MOUNTS = 'mounts.json';
@@ -104,12 +105,8 @@ export class VolumeMover {
     return schema.safeParse(parseJson(await readFile(path, 'utf8'))).data;
   }
 
-  /** Atomic and durable. */
-  async #write(name: string, value: unknown): Promise<void> {
-    const path = join(this.#directory, name);
-    await writeFile(`${path}.new`, JSON.stringify(value), { flush: true });
-    await rename(`${path}.new`, path);
-    await syncFolder(this.#directory);
+  #write(name: string, value: unknown): Promise<void> {
+    return replaceFile(join(this.#directory, name), JSON.stringify(value));
   }
 }
 
