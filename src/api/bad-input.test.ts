@@ -146,7 +146,9 @@ describe('bodies', () => {
       details: [{ field: '', message: 'unexpected "]" at line 2, column 19', line: 2, column: 19 }],
     });
     const early = await call(rig, '/v1/apply', { body: '{"resources": [' });
-    expect(early.json.error.details[0].message).toBe('it ends too early at line 1, column 16');
+    expect(early.json.error.details[0].message).toBe(
+      'unexpected end of input at line 1, column 16',
+    );
   });
 
   test.each([

@@ -45,7 +45,7 @@ export async function callChild(dial: DialChild, call: ChildCall): Promise<Incom
 }
 
 function silent(call: ChildCall): CodedError {
-  return new CodedError('unreachable', `cluster ${call.child} did not answer in time`);
+  return new CodedError('unreachable', `cluster ${call.child} did not respond in time`);
 }
 
 /** Resolves to the parsed JSON. Rejects above `limits.responseBodyBytes`. */
@@ -54,7 +54,12 @@ export async function readAnswer(answer: IncomingMessage, child: string): Promis
     return JSON.parse((await readBody(answer, limits.responseBodyBytes)).toString());
   } catch (error) {
     if (error instanceof BodyTooLarge)
-      throw new CodedError('too_large', `the answer of cluster ${child}`);
-    throw new CodedError('unreachable', `the answer of cluster ${child} is incomplete`, [], error);
+      throw new CodedError('too_large', `the response from cluster ${child}`);
+    throw new CodedError(
+      'unreachable',
+      `the response from cluster ${child} is incomplete`,
+      [],
+      error,
+    );
   }
 }

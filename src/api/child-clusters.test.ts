@@ -98,7 +98,7 @@ describe('nodes of clusters', () => {
     const { json } = await call(root, '/v1/nodes?recursive=true');
     expect(names(json)).toEqual(['n0', 'garching/n1']);
     expect(json.unanswered).toEqual([
-      { cluster: 'garching/lab', reason: expect.stringContaining('did not answer within') },
+      { cluster: 'garching/lab', reason: expect.stringContaining('did not respond within') },
     ]);
   });
 

@@ -110,9 +110,9 @@ export async function listOf<L>(
       withinMs,
       signal,
     });
-    if (status >= 400) return refusalOf(body)?.message ?? `it answered with status ${status}`;
+    if (status >= 400) return refusalOf(body)?.message ?? `it responded with status ${status}`;
     const list = validate(tolerant(schema), body);
-    return list.ok ? list.value : 'this version does not understand its answer';
+    return list.ok ? list.value : 'this version cannot parse its response';
   } catch (error) {
     if (error instanceof CodedError) return error.message;
     throw error;
@@ -145,7 +145,7 @@ async function callWithin(
     cancelTimer = context.clock.startTimer(withinMs, () => {
       abort();
       reject(
-        new CodedError('unreachable', `cluster ${child} did not answer within ${withinMs} ms`),
+        new CodedError('unreachable', `cluster ${child} did not respond within ${withinMs} ms`),
       );
     });
   });
@@ -196,12 +196,12 @@ export async function forwardBelow(
   if (status >= 400)
     throw (
       refusalOf(body) ??
-      new CodedError('unreachable', `cluster ${child} answered with status ${status}`)
+      new CodedError('unreachable', `cluster ${child} responded with status ${status}`)
     );
   if (typeof body !== 'object' || body === null || !('name' in body))
     throw new CodedError(
       'unreachable',
-      `this version does not understand the answer of cluster ${child}`,
+      `this version cannot parse the response from cluster ${child}`,
     );
   return { ...body, name: `${child}/${String(body.name)}` };
 }

@@ -37,11 +37,11 @@ const FASTIFY: Readonly<
   },
   FST_ERR_CTP_INVALID_CONTENT_LENGTH: {
     code: 'invalid_request',
-    details: [{ field: 'Content-Length', message: 'is not the length of the body' }],
+    details: [{ field: 'Content-Length', message: 'does not match the length of the body' }],
   },
   FST_ERR_MAX_PARAM_LENGTH: {
     code: 'invalid_request',
-    details: [{ field: 'URL', message: 'a part of the path is too long' }],
+    details: [{ field: 'URL', message: 'a path segment is too long' }],
   },
   FST_ERR_BAD_URL: {
     code: 'invalid_request',

@@ -27,7 +27,7 @@ export function authenticatedPeer<Peer extends { readonly name: string }>(
   // A forwarded request shows the certificate of the replica that forwarded it.
   if (headers[FORWARDED_HEADER] !== undefined) throw new CodedError('not_leading');
   const peer = authenticator.peerOf(raw.socket);
-  if (peer === null) throw new CodedError('certificate_refused', 'the client showed none');
+  if (peer === null) throw new CodedError('certificate_refused', 'the client did not present one');
   if ('refused' in peer) throw new CodedError('certificate_refused', String(peer.refused));
   return peer;
 }

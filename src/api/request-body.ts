@@ -43,7 +43,7 @@ export function limitBody(
   });
   const cancelTimer = clock.startTimer(limits.requestTimeoutMs, () => {
     limited.destroy(
-      new CodedError('too_slow', `the body did not end within ${limits.requestTimeoutMs} ms`),
+      new CodedError('too_slow', `the body did not arrive within ${limits.requestTimeoutMs} ms`),
     );
   });
   const stop = () => {
@@ -72,7 +72,7 @@ export function parseJson(text: string): unknown {
     const { line, column, offset } = fault;
     const found =
       text[offset] === undefined
-        ? 'it ends too early'
+        ? 'unexpected end of input'
         : `unexpected ${JSON.stringify(text[offset])}`;
     throw new CodedError('invalid_request', 'the body is not JSON', [
       { field: '', message: `${found} at line ${line}, column ${column}`, line, column },

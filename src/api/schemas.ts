@@ -125,7 +125,7 @@ export const volumeParamsSchema = z.strictObject({
   name: z.string().check(z.regex(VOLUME_PATTERN, 'expected a volume such as db/data')),
 });
 export const tokenParamsSchema = z.strictObject({
-  id: z.string().check(z.regex(/^[a-z0-9]{1,64}$/, 'expected the id of a token')),
+  id: z.string().check(z.regex(/^[a-z0-9]{1,64}$/, 'expected a token ID')),
 });
 
 export const dissolveBodySchema = z.strictObject({

@@ -58,7 +58,7 @@ export async function askAllClusters<T>(
     try {
       await inCluster(client, path, visitInTime, {});
     } catch (error) {
-      if (isLate) unanswered.push({ cluster, reason: `no answer within ${timeoutMs / 1000} s` });
+      if (isLate) unanswered.push({ cluster, reason: `no response within ${timeoutMs / 1000} s` });
       else if (error instanceof CodedError) unanswered.push({ cluster, reason: error.message });
       else throw error;
     }

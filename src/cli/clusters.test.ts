@@ -104,7 +104,7 @@ describe('get --all-clusters', () => {
     expect(code).toBe(0);
     expect(firstColumns(stdout)).toContain('eu/munich pos');
     expect(stderr).toContain('warning: cluster eu/paris is missing: it is silent\n');
-    expect(stderr).toContain('warning: cluster mute is missing: no answer within 2 s\n');
+    expect(stderr).toContain('warning: cluster mute is missing: no response within 2 s\n');
   });
 
   it('asks more clusters than one token may have streams', async () => {

@@ -66,7 +66,7 @@ async function clientOf(transport: ApiTransport): Promise<ApiClient> {
 function explainSilence(cluster: ClusterPath, error: unknown): unknown {
   if (!(error instanceof CodedError) || error.code !== 'unavailable') return error;
   const [, what = '', name = ''] =
-    /: ((\S+) (?:is not connected$|did not answer.*))/.exec(error.message) ?? [];
+    /: ((\S+) (?:is not connected$|did not respond.*))/.exec(error.message) ?? [];
   if (!cluster.includes(name)) return error;
   const hint = 'See which clusters are connected: tendril get clusters -A';
   return new HintedError('unavailable', `cluster ${what}`, [], hint);

@@ -342,7 +342,7 @@ describe('changes', () => {
         '  instance/web-2: REQUESTED: no node has room: 2 lack cpu, 1 lacks the label site=north',
         '  instance/web-2: n1: needs 4 cores, 1.5 are free',
         '  instance/web-2: garching: no node has site=north',
-        '  hint: It may still succeed. Check with tendril describe, or wait longer: --timeout.',
+        '  hint: The operation may still be in progress. Check with tendril describe, or raise --timeout.',
         '',
       ].join('\n'),
     });
@@ -571,7 +571,7 @@ describe('contexts', () => {
     expect((await rig.run('context use nope')).code).toBe(3);
     expect(await ok('context delete home')).toBe('context home deleted\n');
     expect((await rig.run('status')).stderr).toBe(
-      'error: No orchestrator is selected\n  hint: Start one with `tendril up`, select a context (tendril context list), or give --server and --token.\n',
+      'error: No orchestrator is selected\n  hint: Start one with `tendril up`, select a context (tendril context list), or pass --server and --token.\n',
     );
   });
 });

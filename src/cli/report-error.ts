@@ -43,5 +43,5 @@ export function formatError(
 }
 
 function pointsToDetails(error: CodedError): boolean {
-  return error.details.length > 0 && error.hint.startsWith('See the details');
+  return error.details.length > 0 && error.hint.startsWith('Fix the fields listed');
 }

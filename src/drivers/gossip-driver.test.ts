@@ -121,7 +121,7 @@ it('a stranger gets no answer, even to a datagram that a member has sent', async
   const stranger = createSocket('udp4', (datagram) => heard.push(datagram));
   sockets.push(stranger);
   const b = await start('b', members);
-  const problems = ['no datagram of this protocol', 'has arrived before'];
+  const problems = ['not a gossip datagram', 'is a replay'];
   await until(
     'b refuses what the stranger repeats',
     () => {

@@ -57,12 +57,12 @@ export function parseOrder(header: unknown): DebugOrder {
   const json = Buffer.from(String(header), 'base64url').toString();
   const order = debugOrderSchema.safeParse(parseJson(json));
   if (order.success) return order.data;
-  throw new CodedError('node_unsuitable', 'its release does not know this kind of session');
+  throw new CodedError('node_unsuitable', 'its version does not support this kind of session');
 }
 
 /** Rejects if the stream fails, or if a frame is too large or incomplete. */
 export async function* readFrames(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
-  const incomplete = () => new CodedError('unreachable', 'the connection to the node broke');
+  const incomplete = () => new CodedError('unreachable', 'the connection to the node was lost');
   const reader = new ChunkReader(stream, incomplete);
   while (await reader.hasMore()) {
     const length = (await reader.take(LENGTH_BYTES)).readUInt32BE();

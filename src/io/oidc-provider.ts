@@ -22,7 +22,7 @@ export async function discoverProvider(issuer: string): Promise<ProviderMetadata
   const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
   const metadata = await askProvider(metadataSchema, url);
   if (metadata.issuer === issuer) return metadata;
-  throw failure(url, `it calls its issuer ${metadata.issuer.slice(0, limits.addressLength)}`);
+  throw failure(url, `it reports its issuer as ${metadata.issuer.slice(0, limits.addressLength)}`);
 }
 
 /**
@@ -35,8 +35,11 @@ export async function askProvider<Answer>(
   form?: Readonly<Record<string, string>>,
 ): Promise<Answer> {
   const { status, text } = await send(url, form).catch((error: NodeJS.ErrnoException) => {
-    if (error instanceof BodyTooLarge) throw failure(url, 'its answer is too large');
-    throw failure(url, error.name === 'AbortError' ? 'no answer in time' : error.message);
+    if (error instanceof BodyTooLarge) throw failure(url, 'its response is too large');
+    throw failure(
+      url,
+      error.name === 'AbortError' ? 'timed out waiting for a response' : error.message,
+    );
   });
   const answer = validate(schema, parseJson(text));
   if (answer.ok) return answer.value;

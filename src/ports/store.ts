@@ -34,6 +34,6 @@ export function checkDocumentSize(name: string, bytes: number): void {
   if (bytes > limits.documentBytes)
     throw new CodedError(
       'too_large',
-      `${name} has ${bytes} bytes; a document may have ${limits.documentBytes}`,
+      `${name} has ${bytes} bytes; the maximum for a document is ${limits.documentBytes}`,
     );
 }

@@ -187,10 +187,7 @@ export async function openMembership(
     writing = writing
       .then(() => writeParentUrls(store, replicas.all))
       .catch((error) =>
-        logger.warn(
-          { problem: problemOf(error) },
-          'the addresses of the orchestrator could not be kept',
-        ),
+        logger.warn({ problem: problemOf(error) }, "cannot save the orchestrator's addresses"),
       );
   };
   const { broker } = parent;
@@ -270,10 +267,7 @@ class RenewedIdentity {
         random: systemRandom,
         renew: () => this.#renew(),
         onFailure: (error) =>
-          logger.warn(
-            { problem: problemOf(error) },
-            'the certificate could not be renewed; trying again',
-          ),
+          logger.warn({ problem: problemOf(error) }, 'cannot renew the certificate; retrying'),
       },
       validityOf(identity.certificatePem),
     );

@@ -397,6 +397,6 @@ export class SimulatedHttpProbe implements HttpProbe {
     if (instance === undefined) return refused('connection refused');
     if (this.#host.isAnswering(instance)) return ok(200);
     await new Promise((resolve) => signal.addEventListener('abort', resolve));
-    return refused('no answer in time');
+    return refused('timed out waiting for a response');
   }
 }

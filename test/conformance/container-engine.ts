@@ -165,7 +165,9 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
 
     it('never pulls with `never`', async () => {
       const request = requestOf('a-1', { image: registry.repository, imagePullPolicy: 'never' });
-      await expect(run(request)).rejects.toMatchObject(failure('node_unsuitable', /it lacks/));
+      await expect(run(request)).rejects.toMatchObject(
+        failure('node_unsuitable', /is not on the node/),
+      );
       expect(registry.layerRequests()).toBe(0);
     });
 
@@ -180,7 +182,7 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       expect(warnings).toEqual([]);
       await registry.stop();
       expect(await run(requestOf('a-2', fields))).toBe(directory);
-      expect(warnings).toEqual([expect.stringMatching(/^uses the image.*connection refused/)]);
+      expect(warnings).toEqual([expect.stringMatching(/^using the image.*connection refused/)]);
     });
 
     it('D6: loads an archive once, and keeps the images of two archives apart', async () => {
@@ -200,7 +202,7 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       expect(await run(requestOf('a-2', { image: 'taken:1' }))).toBe('genuine');
       await expect(run(await archiveRequest('a-3', 'taken:1', free))).rejects.toThrow('not taken');
       const cached = requestOf('a-4', { image: 'free:1', imagePullPolicy: 'never' });
-      await expect(run(cached)).rejects.toThrow('it lacks free:1');
+      await expect(run(cached)).rejects.toThrow('image free:1 is not on the node');
     });
 
     it('loads an archive that is compressed with gzip, but not half of it', async () => {

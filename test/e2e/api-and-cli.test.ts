@@ -272,7 +272,7 @@ test('tokens are made, listed without their secrets, and worth nothing once revo
   const refused = await root('--token', made.token, 'status');
   expect([refused.exitCode, refused.stderr]).toEqual([
     4,
-    expect.stringContaining('error: The orchestrator does not know this token'),
+    expect.stringContaining('error: The orchestrator does not recognise this token'),
   ]);
 });
 

@@ -164,7 +164,7 @@ test('exec says so if the program is missing, or the instance ends', async () =>
   const waiting = beginCli('exec', 'web', '--', 'sh', '-c', 'echo on; sleep 99');
   await waiting.shows(/on/);
   await cli('scale', 'web', '0');
-  await waiting.shows(/The instance has ended: web-1/);
+  await waiting.shows(/The instance has exited: web-1/);
   expect(await waiting.exitCode).toBe(1);
   expect((await cli('exec', 'web', '--', 'true')).stderr).toMatch(/service web is not running/);
 });

@@ -68,5 +68,5 @@ test('a program is shown with an address only while it is ready, and restarted w
   await tell('/hang');
   const restarted = await until('it was restarted', ({ ready, restarts }) => ready && restarts > 0);
   expect(restarted).toMatchObject({ restarts: 1, endpoints });
-  expect(restarted.reason).toBe('liveness: GET /: no answer within 1s, restarted');
+  expect(restarted.reason).toBe('liveness: GET /: no response within 1s, restarted');
 });

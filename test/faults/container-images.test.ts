@@ -80,7 +80,7 @@ test('containers come from a private registry and an archive, while others say w
     service('serial', 'true', { ...saved, devices: [{ source: '/dev/ttyUSB77' }] }),
     service('other', 'true', { ...saved, image: 'other:1' }),
   );
-  await untilReason('store', /The registry refuses the image: .*check its imageLogin/);
+  await untilReason('store', /The registry denied access to the image: .*check its imageLogin/);
   await untilReason('serial', /device \/dev\/ttyUSB77: no such file/);
   await untilReason('other', /artifact saved has tendril-test\/saved:1, not other:1/);
   await site.running('root', 'meter', 1);

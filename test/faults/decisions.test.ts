@@ -66,7 +66,7 @@ test('the records of a stopped orchestrator are those it told of while it ran, a
   const altered = await decisions('verify', '--data-dir', copy);
   expect(altered.exitCode).toBe(1);
   expect(altered.stdout).toMatch(
-    /^not verified: decision \d+ is not what a later entry of the log saw/,
+    /^not verified: decision \d+ does not match the hash in a later log entry/,
   );
 });
 

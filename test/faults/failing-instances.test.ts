@@ -34,7 +34,7 @@ describe('on nodes of its own', () => {
     const { state, reason } = await waiting('line', 1);
     expect([state, reason]).toEqual([
       'REQUESTED',
-      expect.stringContaining('not found in the PATH of the node; a shell line is'),
+      expect.stringContaining('not found in the PATH of the node; write a shell command'),
     ]);
     await site.root.stop();
     await site.root.start();

@@ -101,7 +101,7 @@ test('filled by another program: it starts, accepts deletions, and gets its rese
     },
     20_000,
   );
-  expect(refused).toContain('reserve for deletions');
+  expect(refused).toContain('kept for deletions');
   await fill();
   await site.remove('root', 'second');
 
@@ -187,9 +187,9 @@ test('read-only: it refuses to start, and says why', async () => {
   await run('mount', ['-o', 'remount,ro', disk]);
   const refused = await site.cli('up', '--data-dir', site.root.directory);
   expect(refused.exitCode).not.toBe(0);
-  expect(refused.stderr).toMatch(/^error: The data directory cannot be written.*\n.*hint: /);
+  expect(refused.stderr).toMatch(/^error: The data directory is not writable.*\n.*hint: /);
   const fresh = await site.cli('up', '--data-dir', join(disk, 'fresh'));
-  expect(fresh.stderr).toMatch(/^error: The data directory cannot be written/);
+  expect(fresh.stderr).toMatch(/^error: The data directory is not writable/);
   await run('mount', ['-o', 'remount,rw', disk]);
   await site.root.start();
   expect((await site.api('root').status()).nodes.known).toBe(1);

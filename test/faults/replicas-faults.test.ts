@@ -102,7 +102,7 @@ test('a leader that was replaced while it hung answers no read with old data', a
 
 test('a rolling restart needs no election', async () => {
   const handedOver = (name: string) =>
-    group.site.node(name).log.filter(({ msg }) => msg === 'handing the leadership over').length;
+    group.site.node(name).log.filter(({ msg }) => msg === 'transferring leadership').length;
   for (const name of group.names) {
     const [led, before] = [(await group.leader()) === name, handedOver(name)];
     expect(await group.site.node(name).stop()).toBe(0);

@@ -25,7 +25,7 @@ test('without a majority instances keep running; after recovery by hand the grou
   const processes = last.instances();
   await site.until(
     'every voter signs',
-    () => last.log.some(({ msg }) => String(msg).includes('holds the authority')),
+    () => last.log.some(({ msg }) => String(msg).includes('now has the CA key')),
     10_000,
   );
 
@@ -43,7 +43,7 @@ test('without a majority instances keep running; after recovery by hand the grou
 
   // Recovery needs a stopped replica and a confirmation. Without it, the command only reports.
   expect((await recover('--confirm', LAST)).stderr).toContain(
-    'Another tendril uses this data directory',
+    'Another tendril process is using this data directory',
   );
   await last.stop();
   const told = await recover();
@@ -51,7 +51,9 @@ test('without a majority instances keep running; after recovery by hand the grou
   expect(told.stdout).toMatch(
     /n2 has the log up to entry \d+\. Its replicas: .*\nIt would continue alone, without .*n3/,
   );
-  expect((await recover('--confirm', 'root')).stderr).toContain("this data directory is n2's");
+  expect((await recover('--confirm', 'root')).stderr).toContain(
+    'this data directory belongs to n2',
+  );
   expect(await recover()).toEqual(told);
   await last.start();
   // It answers what it can without a quorum.

@@ -79,8 +79,8 @@ test('after the documented restore, all children run the services of the backup'
       expect(Number(id.slice('c-'.length))).toBeGreaterThan(100_000);
 
     await deployment.until(
-      'the node that joined after the backup is refused',
-      () => JSON.stringify(late.log).includes('joined after the backup'),
+      'the node that backup made before the node joined is refused',
+      () => JSON.stringify(late.log).includes('backup made before the node joined'),
       30_000,
     );
     await late.stop();

@@ -79,7 +79,7 @@ test('a token that expires leads to the form, and a new one back to the view', a
   await signIn(page, (await site.api('root').createToken({ role: 'viewer', ttl: '10s' })).token);
   await page
     .getByRole('alert')
-    .getByText(/expired|does not know/)
+    .getByText(/expired|does not recognise/)
     .waitFor();
   expect(await page.getByRole('table').count()).toBe(0);
   await signIn(page, root.token);

@@ -55,7 +55,7 @@ test('all four commands work in a container', async () => {
   const waiting = RunningCli.start(site, 'exec', 'web', '--', 'sh', '-c', 'echo on; sleep 99');
   await waiting.shows(/on/);
   await site.remove('root', 'web');
-  await waiting.shows(/The instance has ended/);
+  await waiting.shows(/The instance has exited/);
 });
 
 test('commands end after a silent client, a cut link or a revoked token, and others go on', async () => {

@@ -104,6 +104,6 @@ test('a wrong password is refused, and it says what to do', async () => {
   ];
   const { exitCode, stderr } = await site.cli(...words, ...logFlagsOf(etcd, 'wrong'));
   expect(exitCode).not.toBe(0);
-  expect(stderr).toContain('etcd refuses this orchestrator');
+  expect(stderr).toContain('etcd denied access to this orchestrator');
   expect(stderr).toContain('--log-password-file');
 });

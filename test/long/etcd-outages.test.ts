@@ -232,8 +232,8 @@ describe('a log whose etcd has lost something', () => {
       (await etcd.control(['get', '--prefix', '--keys-only', `tendril/${name}/log/`])).split(
         '\n',
       )[0] ?? '';
-    await etcd.control(['put', record, 'not what was written']);
-    expect((await refusal(at.replica())).message).toContain('record 1 is not what was written');
+    await etcd.control(['put', record, 'is corrupt']);
+    expect((await refusal(at.replica())).message).toContain('record 1 is corrupt');
     await etcd.control(['put', `tendril/${name}/format`, '{"version":2,"id":"x"}']);
     expect((await refusal(at.replica())).code).toBe('etcd_foreign');
   });
@@ -302,7 +302,7 @@ describe('a log whose etcd is not to be trusted, or does not trust it', () => {
     await refuse(at, { tls: { ca: ours.ca } }, 'etcd_untrusted', /certificate/i);
     await refuse(at, { tls: { ...foreign, ca: ours.ca } }, 'etcd_untrusted', /certificate/i);
     expect((await refusal(at.replica({ access: { tls: null }, openMs: 0 }))).message).toContain(
-      'does it want TLS, etcds://?',
+      'if it requires TLS, use etcds://',
     );
     await refuse(
       at,
@@ -325,7 +325,7 @@ describe('a log whose etcd is not to be trusted, or does not trust it', () => {
   it('is refused by an etcd without TLS, and by one without users', async () => {
     const at = await openSite();
     expect((await refusal(at.replica({ access: { tls: {} }, openMs: 0 }))).message).toContain(
-      'does it speak TLS?',
+      'check that it has TLS enabled',
     );
     await refuse(
       at,

@@ -82,7 +82,7 @@ test.each<[string, () => unknown]>([
   const { command } = await beginSlowMigration();
   await fail();
   const { exitCode, stderr } = await command;
-  expect([exitCode, stderr]).toEqual([1, expect.stringContaining('The live migration has failed')]);
+  expect([exitCode, stderr]).toEqual([1, expect.stringContaining('The live migration failed')]);
   await expectOnlyOn('root-1');
   await expectSameGuest();
 });

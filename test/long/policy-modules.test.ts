@@ -75,7 +75,7 @@ test('the module decides at each leader, and has none of its files', async () =>
 test('the built-in policy decides while the module loops, and the module after its repair', async () => {
   writeFileSync(file, 'export default () => { for (;;); }');
   await group.run('three');
-  await untilEvent('did not answer within 2 s; the built-in policy decides');
+  await untilEvent('did not respond within 2 s; the built-in policy decides');
   await group.site.until(
     'rebalance refuses',
     async () => (await cli('rebalance')).includes('nothing was moved: the policy module did not'),

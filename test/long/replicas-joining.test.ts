@@ -97,8 +97,8 @@ test('a refused replica gets the reason, and can join from the same directory wi
   };
   const api = site.api(await group.leader());
   const short = (await api.createToken({ role: 'voter', ttl: '1s' })).token;
-  expect(await up(await site.token('root', 'worker'))).toContain('The token is for another role');
-  expect(await up(await site.token('root', 'learner'))).toContain('The token is for another role');
+  expect(await up(await site.token('root', 'worker'))).toContain('The token has the wrong role');
+  expect(await up(await site.token('root', 'learner'))).toContain('The token has the wrong role');
   const other = await startDeployment();
   expect(await up(await other.token('root', 'voter'))).toContain(
     'The token belongs to another orchestrator',

@@ -96,7 +96,7 @@ test('a panic and a crash are failures, and do not count for the next run', asyn
   });
   expect(await runToEnd(files.unikernel(crash))).toEqual({
     exitCode: 1,
-    reason: 'the guest has crashed, has rebooted, or cannot boot',
+    reason: 'the guest crashed, rebooted or cannot boot',
   });
   expect(await runToEnd(files.unikernel(powerOff))).toMatchObject({ exitCode: 0 });
 });
@@ -123,7 +123,7 @@ test('Linux with too little memory is refused', async () => {
 
 test('a file that is no kernel is refused, or fails with the message of QEMU', async () => {
   const zeros = { runtime: 'vm', kernel: files.add(Buffer.alloc(100_000)) } as const;
-  await expect(node.start('guest-1', zeros)).rejects.toThrow(/is no kernel for x86-64/);
+  await expect(node.start('guest-1', zeros)).rejects.toThrow(/is not an x86-64 kernel/);
   expect(await runToEnd({ runtime: 'vm', kernel: files.add(readFileSync('/bin/sh')) })).toEqual({
     exitCode: 1,
     reason: expect.stringMatching(/^qemu.*kernel/),
@@ -175,9 +175,9 @@ test('an instance cannot lead commands to the socket of another one', async () =
   expect(await ask(own)).toMatchObject({ running: true });
   rmSync(own ?? '');
   symlinkSync(victim ?? '', own ?? '');
-  await expect(ask(own)).rejects.toThrow('QEMU has no socket for commands');
+  await expect(ask(own)).rejects.toThrow('QEMU has no control socket');
   renameSync(victim ?? '', own ?? '');
-  await expect(ask(own)).rejects.toThrow('QEMU has no socket for commands');
+  await expect(ask(own)).rejects.toThrow('QEMU has no control socket');
 });
 
 test('no command runs beside a guest', async () => {

@@ -145,12 +145,12 @@ test.each([
     'trapped: RangeError',
   ],
   ['ends with a code above 255', wasmProgram(exit(256)), 255, ''],
-  ['is no WebAssembly', '#!/bin/sh\n', 126, 'cannot run: it is no WebAssembly'],
+  ['is not WebAssembly', '#!/bin/sh\n', 126, 'cannot run: it is not WebAssembly'],
   ['is cut off', wasmProgram('').subarray(0, 50), 126, 'cannot run: CompileError'],
-  ['is a component', '\0asm\x0d\0\x01\0', 126, 'it is a component, as for WASI preview 2'],
+  ['is a component', '\0asm\x0d\0\x01\0', 126, 'it is a component (WASI preview 2)'],
   ['imports from its host', importing('env', 'log'), 126, 'it imports env.log, which is not WASI'],
   ['imports an unknown call', importing('wasi_snapshot_preview1', 'sock_open'), 126, 'sock_open'],
-  ['is a library', fromText('(module)'), 126, 'it is no program with _start and memory'],
+  ['is a library', fromText('(module)'), 126, 'it does not export _start and memory'],
 ])('a module that %s fails with the reason, each time', async (_, module, exitCode, reason) => {
   const source = store(module);
   const expected = { exitCode, output: expect.stringContaining(reason) };

@@ -265,13 +265,13 @@ describe('a data directory', () => {
     await mkdir(directory);
     await writeFile(join(directory, 'cat.jpg'), '');
     const run = await site.cli('up', '--data-dir', directory, '--listen', '127.0.0.1:0');
-    expect(run.stderr).toMatch(/^error: This is not a data directory of Tendril: .*cat\.jpg/);
+    expect(run.stderr).toMatch(/^error: This is not a Tendril data directory: .*cat\.jpg/);
   });
 
   test('serves one process at a time', async () => {
     const run = await site.cli('up', '--data-dir', site.root.directory);
     expect(run.exitCode).not.toBe(0);
-    expect(run.stderr).toMatch(/^error: Another tendril uses this data directory/);
+    expect(run.stderr).toMatch(/^error: Another tendril process is using this data directory/);
   });
 });
 

@@ -27,7 +27,7 @@ async function verify(token: string): Promise<string> {
 }
 
 const ADA = 'oidc:ada';
-const UNSIGNED = 'login_refused: the provider has not signed it';
+const UNSIGNED = 'login_refused: it was not signed by the provider';
 const NO_KEYS = 'provider_failed: the orchestrator cannot fetch its keys';
 
 test('a token has a name and groups, until it expires', async () => {
@@ -43,8 +43,8 @@ test('a token has a name and groups, until it expires', async () => {
 
 test('refuses wrong claims', async () => {
   for (const [claims, reason] of [
-    [{ aud: 'grafana' }, 'its token is for another client'],
-    [{ aud: ['grafana', 'tendril'], azp: 'grafana' }, 'its token is for another client'],
+    [{ aud: 'grafana' }, 'its token is for a different client'],
+    [{ aud: ['grafana', 'tendril'], azp: 'grafana' }, 'its token is for a different client'],
     [{ iss: 'https://other.example.org' }, 'its claim iss is wrong'],
     [{ exp: 1 }, 'it has expired'],
     [{ exp: undefined }, 'its claim exp is wrong'],

@@ -146,7 +146,7 @@ test('a service runs as the user whom it names', async () => {
 test('a tendril that cannot keep services out of its files says so, in doctor and when it starts', async () => {
   const asInContainers = ['--bounding-set=-sys_admin', process.execPath, PROGRAM];
   const said =
-    'tendril runs without the capability CAP_SYS_ADMIN: services outside containers can read all that tendril can';
+    'tendril runs without the capability CAP_SYS_ADMIN: services outside containers can read everything that tendril can';
   const { stdout } = await promisify(execFile)(
     'setpriv',
     [...asInContainers, 'doctor', '--local'],

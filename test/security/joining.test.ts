@@ -107,23 +107,23 @@ describe('a token that is no good', () => {
     await others.close();
 
     const refusals = [
-      { text: 'nonsense', exit: 2, says: 'This is not a token', code: '' },
+      { text: 'nonsense', exit: 2, says: 'The token is malformed', code: '' },
       {
         text: forged,
         exit: 4,
-        says: 'The orchestrator does not know this token',
+        says: 'The orchestrator does not recognise this token',
         code: 'token_unknown',
       },
       {
         text: await token('cluster'),
         exit: 4,
-        says: 'The token is for another role',
+        says: 'The token has the wrong role',
         code: 'wrong_role',
       },
       {
         text: await token('admin'),
         exit: 4,
-        says: 'The token is for another role',
+        says: 'The token has the wrong role',
         code: 'wrong_role',
       },
       { text: expired, exit: 4, says: 'The token has expired', code: 'token_expired' },
@@ -266,7 +266,7 @@ test('a node that is removed is told so, and its instances are placed elsewhere'
     () => site.node('leaver').log.find(({ problem }) => String(problem).includes('(not_a_member)')),
     10_000,
   );
-  expect(told.problem).toContain('To join again, give it a new token');
+  expect(told.problem).toContain('To rejoin, use a new token');
   await site.until(
     'all five run elsewhere',
     async () => {
@@ -292,14 +292,14 @@ test('a node that is removed is told so, and its instances are placed elsewhere'
   await site.node('leaver').stop();
   await site.node('leaver').start();
   const { log } = site.node('leaver');
-  const said = log.slice(log.findLastIndex(({ msg }) => String(msg).startsWith('going down')));
+  const said = log.slice(log.findLastIndex(({ msg }) => String(msg).startsWith('shutting down')));
   expect(
     said.filter(({ level, msg }) => level === 'error' || msg === 'up').map(({ level }) => level),
   ).toEqual(['error', 'info']);
   expect(said.find(({ level }) => level === 'error')?.problem).toContain(
-    'To join again, give it a new token',
+    'To rejoin, use a new token',
   );
-  expect(said.map(({ msg }) => msg)).toContain('the token is not used');
+  expect(said.map(({ msg }) => msg)).toContain('ignoring the token');
   await site.node('leaver').stop();
 
   // With a new token it joins again, under its name and with the same key.

@@ -104,7 +104,7 @@ test('ST3: a site gets no ID token that the root accepts', async () => {
   await signIn(...words);
   const request = { url: root.server, trust: null, method: 'GET', path: '/v1/whoami' } as const;
   await expect(call({ ...request, token: await tokenOf('shop') })).rejects.toThrow(
-    'another client',
+    'a different client',
   );
   // The site is stolen after the first login.
   claims.clientId = await clientIdOf('root');

@@ -80,7 +80,7 @@ test('an answer that fails is SERVFAIL, and the next one comes', async () => {
       : Promise.resolve(emptyAnswer('REFUSED'));
   ask(1);
   expect((await received()).flags).toBe(2);
-  expect(problems).toEqual(['no answer to a DNS question: Error: no leader']);
+  expect(problems).toEqual(['cannot answer a DNS query: Error: no leader']);
   ask(2, 'db.edge.example.org');
   expect(await received()).toMatchObject({ id: 2, flags: 5 });
 });

@@ -77,7 +77,7 @@ export class DnsServer {
       return port;
     } catch (error) {
       await this.close();
-      throw listenError(`cannot answer DNS on ${host}:${wanted}`, error as Error);
+      throw listenError(`cannot serve DNS on ${host}:${wanted}`, error as Error);
     }
   }
 
@@ -108,7 +108,7 @@ export class DnsServer {
       );
       return;
     }
-    this.#components.onProblem('too many DNS questions from this network', address);
+    this.#components.onProblem('too many DNS queries from this network', address);
     send(truncatedAnswer(bytes));
   }
 
@@ -134,7 +134,7 @@ export class DnsServer {
     try {
       return await this.#components.zone.answer(question, edns?.subnet?.address || sender);
     } catch (error) {
-      this.#components.onProblem(`no answer to a DNS question: ${String(error)}`, sender);
+      this.#components.onProblem(`cannot answer a DNS query: ${String(error)}`, sender);
       return emptyAnswer('SERVFAIL');
     }
   }

@@ -108,7 +108,7 @@ export class ContainerCreator {
       await this.#pull(request, signal);
     } catch (error) {
       if (!(error instanceof CodedError) || error.code !== 'image_unavailable') throw error;
-      onWarning?.(`uses the image that its node had. ${error.message}`);
+      onWarning?.(`using the image cached on its node. ${error.message}`);
     }
     return image;
   }
@@ -172,7 +172,7 @@ export class ContainerCreator {
     if (image.pullPolicy === 'never')
       throw new CodedError(
         'node_unsuitable',
-        `it lacks ${image.name}, and imagePullPolicy is never`,
+        `image ${image.name} is not on the node, and imagePullPolicy is never`,
       );
     if (image.archive === null) await this.#pull(image, signal);
   }

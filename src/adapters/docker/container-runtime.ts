@@ -157,7 +157,9 @@ export class ContainerRuntime implements Runtime {
         (limit) => limit !== '',
       );
       const warning =
-        missing.length === 0 ? '' : `; the kernel lets no limit of ${missing.join(' and ')} bind`;
+        missing.length === 0
+          ? ''
+          : `; the kernel does not enforce limits on ${missing.join(' and ')}`;
       return { available: true, detail: `${name}, API ${api}${warning}` };
     } catch (error) {
       return { available: false, detail: error instanceof Error ? error.message : String(error) };
@@ -230,7 +232,7 @@ export class ContainerRuntime implements Runtime {
     if (bridge !== null) return bridge.gateway;
     throw new CodedError(
       'node_unsuitable',
-      'spec.uses: the network of the containers has no IPv4 address of this machine',
+      'spec.uses: this machine has no IPv4 address on the container network',
     );
   }
 

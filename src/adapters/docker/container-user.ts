@@ -77,7 +77,10 @@ export class ContainerUser {
     if (folder !== '/') this.#checkFolder(posix.dirname(folder), ENTER);
     const found = lstatSync(this.#root + folder, { throwIfNoEntry: false });
     if (!found?.isDirectory())
-      throw new CodedError('copy_failed', `${folder} is no folder; name a path without links`);
+      throw new CodedError(
+        'copy_failed',
+        `${folder} is not a folder; use a path without symbolic links`,
+      );
     this.#check(folder, found, wanted);
   }
 

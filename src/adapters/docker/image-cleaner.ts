@@ -81,7 +81,7 @@ export class ImageCleaner {
     const present = await this.#engine.images.inspect(name);
     if (present?.Id === id) {
       if (!(await this.#engine.images.remove(name))) return; // a container has just begun to use it
-      logger.info({ image: name }, 'removed an image that no instance uses');
+      logger.info({ image: name }, 'removed an unused image');
     }
     await images.forget(name);
   }

@@ -100,7 +100,7 @@ export class ImageTransfers {
     if (needed !== own && needed !== SMALLER_ARCHITECTURES[own])
       throw new CodedError(
         'node_unsuitable',
-        `it is ${own}, but ${image} in artifact ${archive.name} is for ${needed}`,
+        `the node is ${own}, but ${image} in artifact ${archive.name} is for ${needed}`,
       );
   }
 
@@ -202,7 +202,7 @@ export class ImageTransfers {
       if (stalled.signal.aborted)
         return refused(`no progress for ${formatDuration(limits.imagePullIdleMs)}`);
       if (error instanceof CodedError) throw error;
-      throw new CodedError('unavailable', 'the container engine has ended the transfer', [], error);
+      throw new CodedError('unavailable', 'the container engine aborted the transfer', [], error);
     } finally {
       cancelTimer();
     }

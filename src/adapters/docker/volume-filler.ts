@@ -45,7 +45,7 @@ export async function fillVolume(
     if (uid === 0) await chmod(copy, 0o777).catch(ignore('EPERM'));
     const isReplaced = await replace(source, copy);
     if (!isReplaced)
-      onWarning?.(`${path} lacks the image's files: its volume is not a plain folder`);
+      onWarning?.(`the image's files were not copied to ${path}: its volume is not a plain folder`);
   }
   await rm(copy, { recursive: true, force: true });
 }

@@ -36,7 +36,7 @@ export function listConnections(socket: DiagnosisSocket, port: number): readonly
       const length = received.readUInt32LE(at);
       const type = received.readUInt16LE(at + 4);
       if (type === NLMSG_DONE) return found;
-      if (type === NLMSG_ERROR) throw new Error('the kernel does not list its connections');
+      if (type === NLMSG_ERROR) throw new Error('the kernel does not support listing connections');
       found.push(connectionIn(received.subarray(at + HEADER_BYTES, at + length)));
       at += aligned(length);
     }

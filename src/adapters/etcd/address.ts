@@ -25,10 +25,13 @@ export function parseEtcdAddress(text: string): EtcdAddress {
   if (hosts.includes('@'))
     throw refusal(
       text,
-      'give the user with --log-user and --log-password-file, not in the address',
+      'pass the user with --log-user and --log-password-file, not in the address',
     );
   if (!isName(name))
-    throw refusal(text, `"${name}" is not a name: small letters, digits and hyphens`);
+    throw refusal(
+      text,
+      `"${name}" is not a valid name: use lower-case letters, digits and hyphens`,
+    );
   const endpoints = hosts.split(',').map((host) => parseEndpoint(text, host));
   if (endpoints.length > limits.etcdEndpoints)
     throw refusal(text, `more than ${limits.etcdEndpoints} members`);

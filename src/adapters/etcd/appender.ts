@@ -64,7 +64,7 @@ export async function append(
       if (isRefusal(error) && failures === 0)
         return { type: 'dropped', fate: 'never', reason: error.message };
       if (isRefusal(error) || lease.expired.aborted || closing.aborted) {
-        lease.end('an append has no answer');
+        lease.end('no response to an append');
         return { type: 'dropped', fate: 'unknown', reason: error.message };
       }
     }
@@ -85,8 +85,8 @@ function explainFailure(
     return { type: 'appended', revision: record.revision };
   // No other replica writes in this term.
   if (leader?.revision === lease.term)
-    throw new CodedError('etcd_damaged', `record ${firstRecord - 1} is no longer what it was`);
-  const reason = 'another replica leads';
+    throw new CodedError('etcd_damaged', `record ${firstRecord - 1} was modified`);
+  const reason = 'another replica is the leader';
   lease.end(reason);
   const isCompacted = record === undefined && (readHead(head)?.oldestRecord ?? 0) > firstRecord;
   return { type: 'dropped', fate: isCompacted ? 'unknown' : 'never', reason };

@@ -89,7 +89,10 @@ export class EtcdGateway {
         await this.#callWithToken(endpoint, path, JSON.stringify(body), signal),
       );
       if (answer.success) return answer.data;
-      throw new CodedError('unreachable', `${nameOf(endpoint)} gives an unknown answer to ${path}`);
+      throw new CodedError(
+        'unreachable',
+        `${nameOf(endpoint)} sent an invalid response to ${path}`,
+      );
     } catch (error) {
       if (!signal?.aborted) this.#changeMemberAfter(error, endpoint);
       throw error;
@@ -118,7 +121,7 @@ export class EtcdGateway {
           if (!message.success)
             throw new CodedError(
               'unreachable',
-              `${nameOf(endpoint)} sends what is unknown to ${path}`,
+              `${nameOf(endpoint)} sent an invalid message on ${path}`,
             );
           if (signal.aborted) return;
           onMessage(message.data);
@@ -126,7 +129,7 @@ export class EtcdGateway {
       } finally {
         response.destroy();
       }
-      throw new EtcdError('away', `${nameOf(endpoint)} ended the stream`);
+      throw new EtcdError('away', `${nameOf(endpoint)} closed the stream`);
     } catch (error) {
       if (signal.aborted) return;
       const failure =
@@ -146,7 +149,9 @@ export class EtcdGateway {
   /** If only one side uses TLS, the connection is closed without an explanation. */
   get #tlsHint(): string {
     if (this.#hasAnswered) return '';
-    return this.#access.tls === null ? 'does it want TLS, etcds://?' : 'does it speak TLS?';
+    return this.#access.tls === null
+      ? 'if it requires TLS, use etcds://'
+      : 'check that it has TLS enabled';
   }
 
   get #member(): EtcdEndpoint {
@@ -203,7 +208,7 @@ export class EtcdGateway {
       ).then((answer) => {
         const parsed = tokenSchema.safeParse(answer);
         if (parsed.success) return parsed.data.token;
-        throw new CodedError('unreachable', `${nameOf(endpoint)} gives no token`);
+        throw new CodedError('unreachable', `${nameOf(endpoint)} returned no token`);
       });
       this.#token = token;
       // The next request tries again.
@@ -224,9 +229,9 @@ export class EtcdGateway {
     const host = nameOf(endpoint);
     const ended = new AbortController();
     const abort = (why: string): void => ended.abort(new EtcdError('away', `${host} ${why}`));
-    const onAbort = (): void => abort('was not waited for');
+    const onAbort = (): void => abort('had not responded when the request was cancelled');
     const cancelTimer = this.#clock.startTimer(limits.etcdRequestTimeoutMs, () =>
-      abort(`did not answer within ${limits.etcdRequestTimeoutMs / 1_000} s`),
+      abort(`did not respond within ${limits.etcdRequestTimeoutMs / 1_000} s`),
     );
     // Not AbortSignal.any: `signal` lives as long as the leadership, and would keep a reference to
     // every request.
@@ -243,7 +248,7 @@ export class EtcdGateway {
     } catch (error) {
       if (ended.signal.aborted) throw ended.signal.reason;
       if (error instanceof BodyTooLarge)
-        throw new CodedError('unreachable', `the answer of ${host} is too large`);
+        throw new CodedError('unreachable', `the response from ${host} is too large`);
       throw connectionError(host, error, this.#tlsHint);
     } finally {
       cancelTimer();
@@ -292,7 +297,7 @@ function resultOf(endpoint: EtcdEndpoint, response: IncomingMessage, text: strin
   if (response.statusCode === 503) throw new EtcdError('away', `${nameOf(endpoint)} answers 503`);
   throw new CodedError(
     'unreachable',
-    `what answers at ${nameOf(endpoint)} is not etcd 3.4 or later (HTTP ${response.statusCode})`,
+    `the server at ${nameOf(endpoint)} is not etcd 3.4 or later (HTTP ${response.statusCode})`,
   );
 }
 
@@ -312,7 +317,7 @@ async function* lines(response: IncomingMessage, host: string): AsyncGenerator<s
     }
     bytes += chunk.length;
     if (bytes > limits.responseBodyBytes)
-      throw new CodedError('unreachable', `a message of ${host} is too large`);
+      throw new CodedError('unreachable', `a message from ${host} is too large`);
     if (chunk.length > 0) chunks.push(chunk);
   }
 }

@@ -11,7 +11,7 @@ import { isExpected, isTrouble } from './etcd-error.ts';
 import { retryDelayMs } from './retry-delay.ts';
 import { type LeaderCandidate, type LogLeader, readLeader, type StoredLog } from './stored-log.ts';
 
-const DEPOSED = 'another replica leads';
+const DEPOSED = 'another replica is the leader';
 
 export class LeaderLease {
   readonly term: number;
@@ -102,7 +102,7 @@ export class LeaderLease {
 
   /** Lets another replica lead without delay. */
   async resign(): Promise<void> {
-    this.end('it has resigned');
+    this.end('this replica resigned');
     await this.#renewing;
     try {
       await this.#stored.map.revokeLease(this.#leaseId);
@@ -131,10 +131,10 @@ export class LeaderLease {
         failures = 0;
         if (this.over.aborted) return;
         if (seconds > 0) this.#validUntil(sentMs + seconds * 1_000);
-        else this.end('the lease has run out');
+        else this.end('the lease expired');
       } catch (error) {
         if (!isExpected(error)) throw error;
-        if (isTrouble(error, 'leaseGone')) this.end('the lease has run out');
+        if (isTrouble(error, 'leaseGone')) this.end('the lease expired');
         failures += 1;
       }
     }

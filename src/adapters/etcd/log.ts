@@ -114,7 +114,7 @@ export class EtcdLog implements Log {
       this.#closedReason ??
       (leads
         ? this.#queue.offer({ proposal, data })
-        : `${this.#reported?.leader ?? 'nobody'} leads, not this replica`);
+        : `${this.#reported?.leader ?? 'nobody'} is the leader, not this replica`);
     if (refusal !== null) this.#drop(proposal, refusal, 'never');
     else this.#wake();
   }
@@ -198,12 +198,12 @@ export class EtcdLog implements Log {
     const { memory, newId } = this.#components;
     const known = await memory.read();
     if (known?.endsWith(LOST))
-      throw new CodedError('etcd_damaged', 'that was found when this replica ran last');
+      throw new CodedError('etcd_damaged', 'the loss was detected the last time this replica ran');
     const id = await this.#stored.identify(known === null ? newId() : null, this.#closing.signal);
     if (id === null || (known !== null && id !== known))
       throw new CodedError(
         'etcd_damaged',
-        id === null ? 'the log is gone' : 'another log is in its place',
+        id === null ? 'the log is gone' : 'the log was replaced by a different one',
       );
     if (known === null) await memory.write(id);
     return id;
@@ -223,7 +223,7 @@ export class EtcdLog implements Log {
         if (!isOneMember || isTried || this.#closedReason !== null) throw error;
         if (clock.elapsedMs() >= untilMs)
           throw new CodedError('unreachable', `etcd: ${error.message}`, [], error);
-        if (failures === 0) warn('waits for etcd', { problem: error.message });
+        if (failures === 0) warn('waiting for etcd', { problem: error.message });
       }
       await sleep(clock, retryDelayMs(failures), this.#closing.signal);
     }
@@ -295,7 +295,7 @@ export class EtcdLog implements Log {
     const reason = String(lease.over.reason);
     this.#reportFollowing(null);
     for (const { proposal } of this.#queue.takeAll()) this.#drop(proposal, reason, 'never');
-    this.#components.warn('does not lead any more', { reason });
+    this.#components.warn('no longer the leader', { reason });
   }
 
   /** Resolves when there are proposals, when the log closes, or when `signal` aborts. */
@@ -348,7 +348,7 @@ export class EtcdLog implements Log {
       if (head !== null && head.revision > (replica.head?.revision ?? 0)) replica.head = head;
     } catch (error) {
       if (!isExpected(error)) throw error;
-      warn('etcd does not take the snapshot', { problem: error.message });
+      warn('cannot store the snapshot in etcd', { problem: error.message });
     }
   }
 

@@ -205,7 +205,10 @@ export class EtcdMap {
       signal,
       ({ result }) => {
         if (result.compact_revision > 0)
-          throw new EtcdError('compacted', `what was before ${result.compact_revision} is gone`);
+          throw new EtcdError(
+            'compacted',
+            `revisions before ${result.compact_revision} were compacted`,
+          );
         if (result.canceled)
           throw new EtcdError('away', `the watch was cancelled: ${result.cancel_reason}`);
         if (result.events.length === 0) return;

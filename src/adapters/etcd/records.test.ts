@@ -130,9 +130,7 @@ describe('records of the log in etcd', () => {
       }),
     );
     for (const length of [0, 4, 17, record.length - 1])
-      expect(() => new RecordReader().read(record.subarray(0, length))).toThrow(
-        'is not what was written',
-      );
+      expect(() => new RecordReader().read(record.subarray(0, length))).toThrow('is corrupt');
   });
 
   it('are refused in a wrong order', () => {
@@ -141,6 +139,6 @@ describe('records of the log in etcd', () => {
     const pieces = recordsOf(packAppends(proposalsOf([700_000]), start));
     const reader = new RecordReader();
     reader.restore(0, 2);
-    expect(() => readAll(pieces.slice(1), reader)).toThrow('has not begun');
+    expect(() => readAll(pieces.slice(1), reader)).toThrow('whose start is missing');
   });
 });

@@ -170,7 +170,7 @@ export class RecordReader {
   /** Returns the new entries that the next record completes. */
   read(value: Buffer): readonly LogEntry[] {
     const number = this.nextRecord;
-    if (!isRecord(number, value)) throw damaged(number, 'is not what was written');
+    if (!isRecord(number, value)) throw damaged(number, 'is corrupt');
     if (value[0] !== VERSION)
       throw new CodedError('etcd_foreign', `record ${number} has version ${value[0]}`);
     const term = value.readUIntBE(TERM_AT, 6);
@@ -210,7 +210,7 @@ export class RecordReader {
       begun.index !== index ||
       begun.parts.length !== piece
     )
-      throw damaged(number, `is piece ${piece} of an entry that has not begun`);
+      throw damaged(number, `is part ${piece} of an entry whose start is missing`);
     if (piece > PIECES_MAX) throw damaged(number, 'belongs to an entry that is too large');
     begun.parts.push(part);
     return begun;
@@ -266,9 +266,10 @@ export function termOf(number: number, value: Buffer): number | null {
 function readEntries(number: number, firstIndex: number, content: Buffer): readonly LogEntry[] {
   const entries: LogEntry[] = [];
   for (let at = 0; at < content.length; ) {
-    if (at + LENGTH_BYTES > content.length) throw damaged(number, 'ends within a length');
+    if (at + LENGTH_BYTES > content.length)
+      throw damaged(number, 'is truncated inside a length field');
     const end = at + LENGTH_BYTES + content.readUInt32BE(at);
-    if (end > content.length) throw damaged(number, 'ends within an entry');
+    if (end > content.length) throw damaged(number, 'is truncated inside an entry');
     entries.push({
       index: firstIndex + entries.length,
       data: content.subarray(at + LENGTH_BYTES, end),

@@ -145,16 +145,13 @@ export class EtcdReplica {
     if (id !== this.logId)
       throw new CodedError(
         'etcd_damaged',
-        id === null ? 'the log is gone' : 'another log is in its place',
+        id === null ? 'the log is gone' : 'the log was replaced by a different one',
       );
     if (this.#previousRevision === null || this.#previousRevision === previousRevision) return;
     const isDeleted =
       previousRevision === null && head !== null && head.oldestRecord >= this.nextRecord;
     if (!isDeleted)
-      throw new CodedError(
-        'etcd_damaged',
-        `record ${this.nextRecord - 1} is no longer what it was`,
-      );
+      throw new CodedError('etcd_damaged', `record ${this.nextRecord - 1} was modified`);
   }
 
   /** Restores the snapshot if this replica needs it. Returns whether it did. */
@@ -181,7 +178,10 @@ export class EtcdReplica {
     for (const { key, value, revision } of items) {
       const number = this.#stored.keys.recordNumber(key);
       if (number !== this.nextRecord)
-        throw new CodedError('etcd_damaged', `${key} is there, but not record ${this.nextRecord}`);
+        throw new CodedError(
+          'etcd_damaged',
+          `${key} exists, but record ${this.nextRecord} is missing`,
+        );
       entries.push(...this.#reader.read(value));
       this.#previousRevision = revision;
     }

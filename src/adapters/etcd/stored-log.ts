@@ -148,7 +148,7 @@ export class StoredLog {
     }
     const content = Buffer.concat(pieces);
     if (content.length !== head.bytes || crc32(content) !== head.checksum)
-      throw new CodedError('etcd_damaged', `the snapshot at ${head.index} is not what was written`);
+      throw new CodedError('etcd_damaged', `the snapshot at ${head.index} is corrupt`);
     return content;
   }
 }
@@ -161,7 +161,7 @@ function readFormat(item: KeyValue | undefined): string | null {
   if (item === undefined) return null;
   const { version, id } = parsed(item, formatSchema);
   if (version !== FORMAT_VERSION)
-    throw new CodedError('etcd_foreign', `${item.key} is of version ${version}`);
+    throw new CodedError('etcd_foreign', `${item.key} has format version ${version}`);
   return id;
 }
 
@@ -177,5 +177,5 @@ export function readHead(item: KeyValue | undefined): StoredHead | null {
 function parsed<T>({ key, value }: KeyValue, schema: z.ZodMiniType<T>): T {
   const result = schema.safeParse(parseJson(value.toString()));
   if (result.success) return result.data;
-  throw new CodedError('etcd_foreign', `${key} has a value that is unknown`);
+  throw new CodedError('etcd_foreign', `${key} has an unrecognised value`);
 }

@@ -122,7 +122,7 @@ describe('opening', () => {
     await chown(path, 65_534, 65_534);
     await chmod(path, 0o700);
     await expect(openDataDirectory(path)).rejects.toMatchObject({
-      details: [{ message: `give it to this user: chown -R 0 ${path}` }],
+      details: [{ message: `change its owner: chown -R 0 ${path}` }],
     });
     expect(await readdir(path)).toEqual([]);
   });

@@ -63,7 +63,7 @@ async function checkOwner(path: string): Promise<void> {
     throw new CodedError(
       'data_dir_shared',
       `${path} belongs to user ${uid}, and tendril runs as ${own}`,
-      [{ field: '', message: `give it to this user: chown -R ${own} ${path}` }],
+      [{ field: '', message: `change its owner: chown -R ${own} ${path}` }],
     );
   // A group with the same number as its user usually has no other members, and directories are
   // often writable for it.
@@ -88,7 +88,10 @@ async function checkFormat(path: string): Promise<void> {
       (name) => !NAMES_IN_UNUSED.includes(name) && !isLockFile(name),
     );
     if (others.length > 0)
-      throw new CodedError('data_dir_foreign', `${path} holds ${others[0]} and no ${FORMAT_FILE}`);
+      throw new CodedError(
+        'data_dir_foreign',
+        `${path} contains ${others[0]} but no ${FORMAT_FILE}`,
+      );
     await writeFormat(path);
     return;
   }

@@ -90,7 +90,7 @@ export async function makePrivateDirectory(directory: string): Promise<void> {
       // directories.
       await mkdir(directory, { mode: 0o700 }).catch((error: unknown) => {
         if (systemCode(error) !== 'ENOENT') throw error;
-        throw new CodedError('data_dir_read_only', `${directory} cannot be made there`, [], error);
+        throw new CodedError('data_dir_read_only', `cannot create ${directory}`, [], error);
       });
       await syncFolder(dirname(directory));
     }

@@ -47,7 +47,8 @@ function isIntact(table: Buffer): boolean {
 function contentOf(table: Buffer, handle: BlockReader, isUsed = true): Buffer {
   const [offset, size] = [handle.varint(), handle.varint()];
   const end = offset + size;
-  if (end + TRAILER_BYTES > table.length) throw new RangeError('a block ends behind the table');
+  if (end + TRAILER_BYTES > table.length)
+    throw new RangeError('a block extends past the end of the table');
   const [compression, checksum] = [table.readUInt8(end), table.readUInt32LE(end + 1)];
   if (masked(crc32c(table, offset, end + 1)) !== checksum)
     throw new RangeError('a block does not match its checksum');
@@ -90,7 +91,7 @@ class BlockReader {
   }
 
   bytes(count: number): Buffer {
-    if (this.#at + count > this.#bytes.length) throw new RangeError('a block ends early');
+    if (this.#at + count > this.#bytes.length) throw new RangeError('a block is truncated');
     this.#at += count;
     return this.#bytes.subarray(this.#at - count, this.#at);
   }

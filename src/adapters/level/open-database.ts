@@ -79,7 +79,7 @@ async function refuseHeadless(directory: string): Promise<void> {
     throw error;
   });
   if (!names.includes('CURRENT') && names.some((name) => /^\d+\.(ldb|sst|log)$/.test(name)))
-    throw corrupt(`${directory} has data files, but its file CURRENT is missing`);
+    throw corrupt(`${directory} has data files, but its CURRENT file is missing`);
 }
 
 async function makeDirectory(directory: string): Promise<void> {

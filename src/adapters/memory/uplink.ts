@@ -69,7 +69,7 @@ export class MemoryDownlink implements Downlink {
   }
 
   disconnect(child: string): void {
-    this.#later(child, 'the parent ended the session');
+    this.#later(child, 'the parent closed the session');
   }
 
   async close(): Promise<void> {

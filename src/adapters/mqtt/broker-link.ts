@@ -131,7 +131,7 @@ export class BrokerLink {
     const session = this.#session;
     if (session === null || session.openedAtMs === null) return;
     if (session.transport.stream.writableLength > limits.uplinkOutgoingBytes) {
-      this.reopen('the link is too slow for what is to be said');
+      this.reopen('the link is too slow for the outgoing messages');
       return;
     }
     session.unacknowledged += 1;
@@ -164,7 +164,7 @@ export class BrokerLink {
 
   #fellSilent(session: Session): void {
     session.fellSilent = true;
-    this.#fail(session, `${session.host} stopped answering`);
+    this.#fail(session, `${session.host} stopped responding`);
   }
 
   /** Ends this session and connects again. */
@@ -255,7 +255,7 @@ export class BrokerLink {
   #watchDial(session: Session, connectMs: number | null): void {
     const { clock } = this.#components;
     const giveUp = (afterMs: number) =>
-      this.#fail(session, `${session.host} did not answer within ${afterMs / 1000} s`);
+      this.#fail(session, `${session.host} did not respond within ${afterMs / 1000} s`);
     this.#cancelTimer = clock.startTimer(connectMs ?? DIAL_TIMEOUT_MS, () => {
       if (connectMs === null) giveUp(DIAL_TIMEOUT_MS);
       else if (!session.transport.reached()) giveUp(connectMs);

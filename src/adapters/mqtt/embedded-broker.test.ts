@@ -249,7 +249,7 @@ it('E4: disconnects a watcher that does not read, without an effect on the node'
   await parent.until(1);
   const deaf = await plainClient(n1, 'deaf');
   await deaf.subscribeAsync('tendril/v1/n1/desired', { qos: 1 });
-  const closed = warnings.until(1, (text) => text.includes('does not read'));
+  const closed = warnings.until(1, (text) => text.includes('is not reading'));
   deaf.stream.unpipe();
   deaf.stream.pause();
   const many = Array.from({ length: 30_000 }, (_, at) => `instance-with-a-long-name-${at}`);
@@ -259,7 +259,7 @@ it('E4: disconnects a watcher that does not read, without an effect on the node'
     await own.heard.until(sent + 1, (event) => event === 'desired');
     own.uplink.send(report('s1', sent + 1));
     await parent.until(sent + 2);
-    cut = warnings.all.some((text) => text.includes('does not read'));
+    cut = warnings.all.some((text) => text.includes('is not reading'));
     expect(sent).toBeLessThan(200);
   }
   await closed;
@@ -284,7 +284,7 @@ it('detects on both sides that the network drops everything', async () => {
   proxy.silence();
   await parent.until(1, (event) => event === 'n1 closed');
   const [closed] = await own.heard.until(1, (event) => event.startsWith('closed'));
-  expect(closed).toContain('stopped answering');
+  expect(closed).toContain('stopped responding');
   await own.heard.until(2, (event) => event === 'opened');
 });
 

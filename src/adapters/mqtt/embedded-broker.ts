@@ -118,7 +118,7 @@ export class EmbeddedBroker implements Downlink {
     aedes.on('client', (client) => this.#registered(client));
     aedes.on('clientDisconnect', (client) => this.#disconnected(client));
     const failed = (client: Client, error: Error): void =>
-      this.#warn('An MQTT client was cut off', {
+      this.#warn('An MQTT client was disconnected', {
         child: this.#peers.get(client)?.name ?? '',
         client: client.id ?? '',
         reason: error.message,
@@ -200,7 +200,7 @@ export class EmbeddedBroker implements Downlink {
     const packetLimit = new PacketLimit(PACKET_BYTES_MAX);
     webSocket.on('message', (data: Buffer) => {
       if (packetLimit.passes(data)) return;
-      this.#warn('An MQTT client was cut off', {
+      this.#warn('An MQTT client was disconnected', {
         child: name,
         reason: `a packet of more than ${PACKET_BYTES_MAX} bytes`,
       });
@@ -226,7 +226,7 @@ export class EmbeddedBroker implements Downlink {
   ): void {
     const peer = this.#peerOf(client);
     if (peer === undefined) {
-      done(new Error('nobody has vouched for this connection'), false);
+      done(new Error('the connection is not authenticated'), false);
       return;
     }
     packet.clean = true;
@@ -274,7 +274,7 @@ export class EmbeddedBroker implements Downlink {
     }
     packet.retain = false;
     if (target.leaf === 'gone' || this.#received(name, target.leaf, packet.payload)) done(null);
-    else done(new Error('the session skips a report'));
+    else done(new Error('a report is missing from the session'));
   }
 
   /** Returns false if the session is broken. */
@@ -309,7 +309,7 @@ export class EmbeddedBroker implements Downlink {
       return null;
     }
     if (client.conn.writableLength <= limits.uplinkOutgoingBytes) return packet;
-    client.conn.destroy(new Error('it does not read what is sent to it'));
+    client.conn.destroy(new Error('the client is not reading its messages'));
     return null;
   }
 }

@@ -81,7 +81,7 @@ it('does not take a broker without an orchestrator for a link, and sends a hello
   await parent.until(1);
   expect(child.all.filter((event) => event === 'opened')).toHaveLength(1);
   await downlink.close();
-  await child.until(1, (event) => event === 'no orchestrator is at the broker');
+  await child.until(1, (event) => event === 'no orchestrator is connected to the broker');
   await startParent();
   expect((await parent.until(2)).at(-1)).toBe('n1 hello s2');
 });

@@ -35,12 +35,12 @@ it.each([
   [
     'nested lists',
     report('['.repeat(500_000) + ']'.repeat(500_000)),
-    'it has more lists and objects than any message needs',
+    'it has too many arrays and objects',
   ],
   [
     'a hundred thousand empty objects',
     report(`[${'{},'.repeat(99_000)}{}]`),
-    'it has more lists and objects than any message needs',
+    'it has too many arrays and objects',
   ],
   [
     'a hundred thousand wrong entries',

@@ -53,8 +53,8 @@ export function decode<T extends { readonly type: string }>(
     return null;
   };
   if (payload.length > limits.uplinkMessageBytes)
-    return refuse(`${payload.length} bytes are more than ${limits.uplinkMessageBytes}`);
-  if (isTooDense(payload)) return refuse('it has more lists and objects than any message needs');
+    return refuse(`${payload.length} bytes exceed the limit of ${limits.uplinkMessageBytes}`);
+  if (isTooDense(payload)) return refuse('it has too many arrays and objects');
   let json: unknown;
   try {
     json = JSON.parse(payload.toString('utf8'));
@@ -65,7 +65,7 @@ export function decode<T extends { readonly type: string }>(
   if (!parsed.success) {
     const [issue] = parsed.error.issues;
     return refuse(
-      issue ? `${issue.path.join('.')}: ${issue.message}` : 'it does not follow the schema',
+      issue ? `${issue.path.join('.')}: ${issue.message}` : 'it does not match the schema',
     );
   }
   return parsed.data.type === type

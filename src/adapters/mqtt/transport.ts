@@ -111,12 +111,12 @@ function leaderIn({ headers }: IncomingMessage): string | null {
 const REFUSAL_ALERT =
   /ALERT_(BAD_CERTIFICATE|UNSUPPORTED_CERTIFICATE|CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED|DECRYPT_ERROR)|CERTIFICATE_REQUIRED/;
 const UNREACHABLE: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'nothing listens there',
-  ENOTFOUND: 'the name is unknown',
-  EAI_AGAIN: 'the name cannot be looked up right now',
-  EHOSTUNREACH: 'there is no route to it',
-  ENETUNREACH: 'there is no network',
-  ETIMEDOUT: 'it does not answer',
+  ECONNREFUSED: 'nothing is listening on that port',
+  ENOTFOUND: 'host not found',
+  EAI_AGAIN: 'DNS lookup failed',
+  EHOSTUNREACH: 'no route to the host',
+  ENETUNREACH: 'the network is unreachable',
+  ETIMEDOUT: 'the host is not responding',
 };
 
 class ConnectionDiagnosis {
@@ -163,7 +163,7 @@ class ConnectionDiagnosis {
     // code.
     const untrusted = this.#socket.authorizationError;
     if (!this.#secured && untrusted)
-      return `the certificate of ${this.#where} is not to be trusted: ${message || String(untrusted)}`;
+      return `the certificate of ${this.#where} is not trusted: ${message || String(untrusted)}`;
     // With TLS 1.3 the client completes the handshake before the server has checked its
     // certificate. So a refusal looks like a close.
     if (this.#secured) return `${this.#where} closed the connection${code ? ` (${code})` : ''}`;

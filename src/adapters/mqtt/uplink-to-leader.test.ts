@@ -155,8 +155,8 @@ it('connects to an unknown leader in a hint, because it has the same authority',
   const { heard: warned } = dial(addressesOf(deceived.url));
   expect((await warned.until(1, closed))[0]).toMatch(
     new RegExp(
-      `closed: .*${impostor.port.number} is not to be trusted.*; localhost:${deceived.port.number} refused .* \\(not_leading\\)|` +
-        `closed: localhost:${deceived.port.number} refused .* \\(not_leading\\).*; .*${impostor.port.number} is not to be trusted`,
+      `closed: .*${impostor.port.number} is not trusted.*; localhost:${deceived.port.number} refused .* \\(not_leading\\)|` +
+        `closed: localhost:${deceived.port.number} refused .* \\(not_leading\\).*; .*${impostor.port.number} is not trusted`,
     ),
   );
   expect(impostor.heard.all).toEqual([]);
@@ -270,7 +270,7 @@ it('keeps trying all addresses when none answers, and reports them', async () =>
   const [problem, again] = await heard.until(2, closed);
   for (const port of ports)
     expect(problem).toContain(
-      `localhost:${port} cannot be reached: nothing listens there (ECONNREFUSED)`,
+      `localhost:${port} cannot be reached: nothing is listening on that port (ECONNREFUSED)`,
     );
   expect(again).toBe(problem);
   const port = await BrokerPort.open(makeBroker(), certificates, ports[1]);
@@ -294,7 +294,7 @@ it('changes from a silent replica to another one, without another attempt', asyn
   expect(wire.waiting).toBe(0);
   expect(heard.all).toEqual([
     `opened ${through}`,
-    `closed: localhost:${wire.port} stopped answering`,
+    `closed: localhost:${wire.port} stopped responding`,
     `opened ${other.url}`,
   ]);
 });
@@ -309,7 +309,7 @@ it('leaves a replica that does not acknowledge messages, before others take over
   uplink.send(report('s1', 1));
   await other.heard.until(1, saidHello);
   expect(wire.waiting).toBe(0);
-  expect(heard.all.filter(closed)).toEqual([`closed: localhost:${wire.port} stopped answering`]);
+  expect(heard.all.filter(closed)).toEqual([`closed: localhost:${wire.port} stopped responding`]);
 });
 
 it('connects to the same address again when a long session breaks', async () => {

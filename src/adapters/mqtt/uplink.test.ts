@@ -62,7 +62,7 @@ it('reports that there is no orchestrator, and connects once there is one', asyn
   const tls = await ours.child('n1');
   const { heard } = dial(() => tls, `wss://localhost:${number}/mqtt`);
   expect((await heard.until(2))[1]).toMatch(
-    /localhost:\d+ cannot be reached: nothing listens there \(ECONNREFUSED\)/,
+    /localhost:\d+ cannot be reached: nothing is listening on that port \(ECONNREFUSED\)/,
   );
 });
 
@@ -79,7 +79,7 @@ it('reports that its certificate is refused', async () => {
 it('reports that the server is not trusted', async () => {
   const tls = await theirs.child('n1');
   const { heard } = dial(() => tls);
-  expect((await heard.until(1))[0]).toMatch(/certificate of localhost:\d+ is not to be trusted/);
+  expect((await heard.until(1))[0]).toMatch(/certificate of localhost:\d+ is not trusted/);
 });
 
 it('reports that there is no such path', async () => {

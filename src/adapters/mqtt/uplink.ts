@@ -109,7 +109,7 @@ export class MqttUplink implements Uplink {
   #received(topic: string, payload: Buffer): void {
     if (topic === PARENT_TOPIC) this.#presence(payload);
     else if (topic === topicOf(this.#name, 'close'))
-      this.#link.reopen('the parent ended the session');
+      this.#link.reopen('the parent closed the session');
     else this.#message(topic.slice(topic.lastIndexOf('/') + 1), payload);
   }
 
@@ -134,11 +134,11 @@ export class MqttUplink implements Uplink {
     }
     if (parent === null) {
       this.#parent = null;
-      this.#end('no orchestrator is at the broker');
+      this.#end('no orchestrator is connected to the broker');
       return;
     }
     if (parent === this.#parent) return;
-    if (this.#open) this.#end('the orchestrator began anew');
+    if (this.#open) this.#end('the orchestrator restarted');
     this.#parent = parent;
     this.#settle();
   }

@@ -72,7 +72,7 @@ test('a program that never answers keeps the request until it is aborted', async
   const port = await listen(() => abort.abort());
   expect(await httpProbe.get(port, '/', abort.signal)).toEqual({
     ok: false,
-    error: 'no answer in time',
+    error: 'timed out waiting for a response',
   });
 });
 

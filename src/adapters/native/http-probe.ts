@@ -12,11 +12,11 @@ import { ioErrorCode } from './io-errors.ts';
 const HOST = '127.0.0.1';
 
 const PROBLEMS: Readonly<Record<string, string>> = {
-  ABORT_ERR: 'no answer in time',
+  ABORT_ERR: 'timed out waiting for a response',
   ECONNREFUSED: 'connection refused',
-  ECONNRESET: 'connection closed without an answer',
-  EPIPE: 'connection closed without an answer',
-  HPE_HEADER_OVERFLOW: 'the headers of the answer are too long',
+  ECONNRESET: 'connection closed without a response',
+  EPIPE: 'connection closed without a response',
+  HPE_HEADER_OVERFLOW: 'the response headers are too long',
 };
 
 export const httpProbe: HttpProbe = {
@@ -33,7 +33,7 @@ export const httpProbe: HttpProbe = {
     } catch (error) {
       if (error instanceof NoResponse) return refused('no answer');
       const code = ioErrorCode(error);
-      const problem = PROBLEMS[code] ?? (code.startsWith('HPE_') ? 'the answer is not HTTP' : '');
+      const problem = PROBLEMS[code] ?? (code.startsWith('HPE_') ? 'the response is not HTTP' : '');
       if (problem !== '') return refused(problem);
       throw new CodedError('unavailable', (error as Error).message, [], error);
     }

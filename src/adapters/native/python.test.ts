@@ -130,7 +130,7 @@ describe('python detection', () => {
       expect(await both.detect(probeUser())).toEqual({ available: true, detail: 'Python 3.10.2' });
       expect(
         (await new PythonLauncher(path('closed'), 'uid1').detect(probeUser())).detail,
-      ).toContain('where services can reach it');
+      ).toContain('accessible to services');
     } finally {
       await rm(folder, { recursive: true });
     }
@@ -168,7 +168,7 @@ describe('python detection', () => {
       });
       expect(await new PythonLauncher(folder, 'uid1').detect(null)).toEqual({
         available: false,
-        detail: 'Python 3.7.3 is too old; 3.8 is the least',
+        detail: 'Python 3.7.3 is too old; 3.8 or later is required',
       });
       await writeFile(join(folder, 'python3'), '#!/bin/sh\nexit 3\n', { mode: 0o755 });
       expect((await new PythonLauncher(folder, 'uid1').detect(null)).detail).toMatch(

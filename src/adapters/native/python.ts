@@ -103,13 +103,13 @@ async function findPython(
     const [version = '', executable = ''] = stdout.split('\n');
     const [major, minor] = version.split('.').map(Number);
     if (major !== 3 || minor === undefined || minor < OLDEST_MINOR)
-      return { missing: `Python ${version} is too old; 3.${OLDEST_MINOR} is the least` };
+      return { missing: `Python ${version} is too old; 3.${OLDEST_MINOR} or later is required` };
     return { executable: executable || python3, version: `Python ${version}` };
   } catch (error) {
     if (!(error instanceof CodedError))
       return { missing: `python3 does not run: ${(error as Error).message}` };
     return {
-      missing: `python3 is not installed${user === null ? '' : ', or not where services can reach it'}`,
+      missing: `python3 is not installed${user === null ? '' : ', or not accessible to services'}`,
     };
   }
 }

@@ -10,8 +10,8 @@ import type { Chain } from './linux/exec-chain.ts';
 import { findProcesses, isEnded, processesOf, readStat } from './linux/proc.ts';
 import { isInstanceId } from './linux/service-user.ts';
 
-const ENDED_MEANWHILE = 'ended while tendril was not running';
-const ENDED_ADOPTED = 'ended; with which code is unknown, as tendril was restarted meanwhile';
+const ENDED_MEANWHILE = 'exited while tendril was not running';
+const ENDED_ADOPTED = 'exited with an unknown code, because tendril was restarted in the meantime';
 
 /** Where the processes of an instance are found. */
 export interface ProcessScope {
@@ -54,7 +54,7 @@ export async function startFailure(child: ChildProcess): Promise<CodedError> {
   const error = await new Promise<Error>((resolve) => child.once('error', resolve));
   return new CodedError(
     'runtime_failed',
-    `no process can be started (${ioErrorCode(error)})`,
+    `cannot start a process (${ioErrorCode(error)})`,
     [],
     error,
   );

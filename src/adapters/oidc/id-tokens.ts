@@ -74,7 +74,7 @@ export class IdTokens {
 }
 
 const EXPIRED = 'it has expired';
-const OTHER_CLIENT = 'its token is for another client';
+const OTHER_CLIENT = 'its token is for a different client';
 
 /** Users can often choose their own user name, and an address that is not verified. */
 function nameOf({ email, email_verified: isVerified, sub }: JWTPayload): string {
@@ -88,7 +88,7 @@ function refusalOf(error: unknown): RequestRefusal {
   if (error instanceof errors.JWTExpired) return loginRefusal(EXPIRED);
   if (error instanceof errors.JWTClaimValidationFailed)
     return loginRefusal(error.claim === 'aud' ? OTHER_CLIENT : `its claim ${error.claim} is wrong`);
-  if (error instanceof errors.JOSEError) return loginRefusal('the provider has not signed it');
+  if (error instanceof errors.JOSEError) return loginRefusal('it was not signed by the provider');
   return loginRefusal(error instanceof Error ? error.message : String(error));
 }
 

@@ -71,7 +71,8 @@ export class ProviderKeys {
     } catch (error) {
       const failure =
         error instanceof CodedError ? error : new CodedError('provider_failed', String(error));
-      if (this.#failure === null) logger.warn({ problem: failure.message }, 'no keys for logins');
+      if (this.#failure === null)
+        logger.warn({ problem: failure.message }, "cannot fetch the identity provider's keys");
       this.#failure = failure;
     }
   }

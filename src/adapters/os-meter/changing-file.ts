@@ -35,7 +35,7 @@ export class ChangingFile<T> {
     else
       this.#logger.warn(
         { file: path, problem: found.error },
-        'the file cannot be used; what it said before applies',
+        'cannot use the file; keeping its last valid value',
       );
     return this.#latest;
   }

@@ -65,7 +65,7 @@ export class OsDevices implements MachineDevices {
       chownSync(path, -1, gid);
       chmodSync(path, mode | 0o060);
     } catch (error) {
-      throw new CodedError('node_unsuitable', `it cannot change the group of ${path}`, [], error);
+      throw new CodedError('node_unsuitable', `cannot change the group of ${path}`, [], error);
     }
   }
 

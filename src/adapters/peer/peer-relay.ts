@@ -42,7 +42,7 @@ export async function openRelayed({ url, tls }: RelayAddress, to: ReplicaId): Pr
   });
   if (isUpgrade(response)) return response.socket;
   response.destroy();
-  throw new Error(`the relay answered with status ${response.statusCode}`);
+  throw new Error(`the relay responded with status ${response.statusCode}`);
 }
 
 /** Connects HTTP requests with a replica through a relay. `tls`: for the replica. */

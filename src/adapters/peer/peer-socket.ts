@@ -132,7 +132,7 @@ export class PeerSocket {
       this.#isPinged = true;
       this.#webSocket.ping();
       this.#startTimer(this.#patienceMs);
-    } else this.#fail('it stopped answering', 'timed_out', silentMs);
+    } else this.#fail('it stopped responding', 'timed_out', silentMs);
   }
 
   #heard(): void {

@@ -84,7 +84,8 @@ describe('peer links over TLS WebSockets', () => {
     start('r3', IDS);
     await site.warnings.until(
       1,
-      (text) => text.startsWith('r1: A replica that is no member') && text.includes('"r3"'),
+      (text) =>
+        text.startsWith('r1: Rejected a replica that is not a member') && text.includes('"r3"'),
     );
     await site.warnings.until(
       1,
@@ -107,7 +108,7 @@ describe('peer links over TLS WebSockets', () => {
     });
     await site.warnings.until(
       1,
-      (text) => text.startsWith('r1: ') && text.includes('that is replica r2, not r3'),
+      (text) => text.startsWith('r1: ') && text.includes('the peer is replica r2, not r3'),
     );
     expect(heard.all).toEqual([]);
   });

@@ -221,7 +221,7 @@ export class WebSocketPeerLink implements PeerLink {
     if (this.#rejectedPeers.has(id)) return;
     if (this.#rejectedPeers.size >= limits.orchestratorReplicas) this.#rejectedPeers.clear();
     this.#rejectedPeers.add(id);
-    this.#components.warn('A replica that is no member was turned away', { replica: id });
+    this.#components.warn('Rejected a replica that is not a member', { replica: id });
   }
 
   #track(webSocket: WebSocket): void {
@@ -265,7 +265,7 @@ export class WebSocketPeerLink implements PeerLink {
     if (relay === null) return;
     const { name } = peer.replica;
     const details = { replica: name, relay: this.#peers.get(relay)?.replica.name ?? relay };
-    this.#components.warn('The link to a replica goes through another one', details);
+    this.#components.warn('The link to a replica is relayed by another replica', details);
     this.#dialLater(peer, this.#patienceMs);
   }
 
@@ -324,7 +324,7 @@ export class WebSocketPeerLink implements PeerLink {
     const dial: Dial = { rank, webSocket, relay: relay?.id ?? null };
     peer.dial = dial;
     let socket: Socket | null = null;
-    let problem = 'it does not answer';
+    let problem = 'the host is not responding';
     const noteProblem = (error: Error): void => {
       problem = error.message;
     };

@@ -100,7 +100,7 @@ export class SocketLister {
       process: child,
       ended: new Promise((resolve) => {
         child.once('error', ({ message }) => resolve(message));
-        child.once('close', () => resolve(problem || 'ss has ended'));
+        child.once('close', () => resolve(problem || 'ss exited'));
       }),
       onAnswer: () => undefined,
     };

@@ -163,7 +163,7 @@ export class Tunnel {
       this.#answerTimer = null;
       if (this.#flow.receivedBytes > before) return;
       for (const stream of this.#opening)
-        stream.destroy(new Error('the other end of the link does not answer'));
+        stream.destroy(new Error('the other end of the link is not responding'));
       this.end();
     }, limits.tunnelAnswerMs).unref();
   }

@@ -280,7 +280,9 @@ async function parseRequest(x509: X509, csrPem: string) {
       throw refuse('the certificate request is not signed by its own key');
     return request;
   } catch (error) {
-    throw error instanceof CodedError ? error : refuse('that is not a certificate request', error);
+    throw error instanceof CodedError
+      ? error
+      : refuse('the data is not a certificate request', error);
   }
 }
 

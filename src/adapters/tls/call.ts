@@ -67,7 +67,9 @@ async function exchange(url: URL, request: HttpsCall): Promise<unknown> {
   const late = new AbortController();
   const giveUpAfter = (ms: number) =>
     setTimeout(() => {
-      late.abort(new CodedError('unreachable', `${url.host} did not answer within ${ms / 1000} s`));
+      late.abort(
+        new CodedError('unreachable', `${url.host} did not respond within ${ms / 1000} s`),
+      );
     }, ms);
   let timer = giveUpAfter(request.timeoutMs ?? CALL_TIMEOUT_MS);
   const onConnect = (): void => {
@@ -113,7 +115,7 @@ export function parseUrl(text: string): URL {
 export async function readAnswer(response: IncomingMessage, host: string): Promise<unknown> {
   const body = await readBody(response, limits.responseBodyBytes).catch((error: unknown) => {
     throw error instanceof BodyTooLarge
-      ? new CodedError('too_large', `the answer of ${host}`)
+      ? new CodedError('too_large', `the response from ${host}`)
       : error;
   });
   const status = response.statusCode ?? 0;
@@ -125,7 +127,7 @@ export async function readAnswer(response: IncomingMessage, host: string): Promi
   if (succeeded || !failure.success)
     throw new CodedError(
       'unreachable',
-      `what answers at ${host} is not a tendril orchestrator (HTTP ${status})`,
+      `the server at ${host} is not a tendril orchestrator (HTTP ${status})`,
     );
   throw fromApi(failure.data.error);
 }

@@ -22,7 +22,7 @@ export class ChildSealer {
   createSeal(publicKey: string, fingerprint: string | undefined): (text: string) => string {
     const bytes = Buffer.from(publicKey, 'base64');
     if (createHash('sha256').update(bytes).digest('hex') !== fingerprint)
-      throw new CodedError('conflict', 'the child does not show the key that it has joined with');
+      throw new CodedError('conflict', 'the child did not present the key that it joined with');
     const point = bytes.subarray(HEADER.length);
     const key = deriveKey(this.#keys.computeSecret(point), this.#from);
     return (text) => {

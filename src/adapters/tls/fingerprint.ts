@@ -56,5 +56,5 @@ export function checkNotExpired(certificatePem: string, nowMs: number): void {
   const { issuedAtMs, notAfterMs } = validityOf(certificatePem);
   if (notAfterMs > nowMs) return;
   const [here, there] = [nowMs, issuedAtMs].map((ms) => new Date(ms).toISOString());
-  throw new CodedError('clock_skew', `here it is ${here}, at the issuer ${there}`);
+  throw new CodedError('clock_skew', `this machine's time is ${here}, the issuer's is ${there}`);
 }

@@ -162,7 +162,7 @@ describe('joining', () => {
     const request = call({ url: site.url, method: 'POST', path: '/v1/join', trust, body });
     await expect(request).rejects.toMatchObject({
       code: 'clock_skew',
-      message: expect.stringContaining('n1 has '),
+      message: expect.stringContaining('the time on n1 is '),
     });
   });
 
@@ -242,12 +242,14 @@ describe('joining', () => {
       // With its whole chain, OpenSSL's last complaint about the expired one is the date.
       for (const certificatePem of [leaf, leaf + other.authority.caPem])
         expect(await whoAmI({ caPem, keyPem, certificatePem })).toEqual({
-          refused: expect.stringContaining('another authority'),
+          refused: expect.stringContaining('a different CA'),
         });
     }
 
     const own = await site.authority.makeServerIdentity(['localhost'], Date.now());
-    expect(await whoAmI({ ...own, caPem })).toEqual({ refused: 'it names no node and no cluster' });
+    expect(await whoAmI({ ...own, caPem })).toEqual({
+      refused: 'it does not identify a node or a cluster',
+    });
   });
 
   it('does not take a child for an orchestrator', async () => {
@@ -296,7 +298,7 @@ describe('calls', () => {
     await expect(ask(silentUrl, 200)).rejects.toMatchObject({ code: 'unreachable' });
     await expect(
       call({ url: silentUrl, method: 'GET', path: '/', trust: null, connectedTimeoutMs: 50 }),
-    ).rejects.toThrow('did not answer within 0.05 s');
+    ).rejects.toThrow('did not respond within 0.05 s');
     await new Promise((resolve) => silent.close(resolve));
   });
 

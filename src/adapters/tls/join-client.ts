@@ -115,7 +115,7 @@ export async function joinGroup({
   if (replicaOf(new X509Certificate(response.certificatePem).subjectAltName)?.id !== request.id)
     throw new CodedError(
       'internal',
-      'the orchestrator answered with a certificate for somebody else',
+      'the orchestrator returned a certificate for a different node',
     );
   return { ...response, caPem };
 }
@@ -166,7 +166,7 @@ async function fetchAuthority(
   if (Math.abs(server.nowMs - nowMs) > CLOCK_SKEW_MAX_MS)
     throw new CodedError(
       'clock_skew',
-      `here it is ${timeText(nowMs)}, there ${timeText(server.nowMs)}`,
+      `this machine's time is ${timeText(nowMs)}, the orchestrator's is ${timeText(server.nowMs)}`,
     );
   return server.caPem;
 }
@@ -181,7 +181,10 @@ function fingerprintIn(tokenText: string): string {
 export async function renewAtParent(url: string, identity: ChildIdentity): Promise<ChildIdentity> {
   const child = childOf(new X509Certificate(identity.certificatePem));
   if (child === null)
-    throw new CodedError('data_dir_corrupt', 'the certificate names no node and no cluster');
+    throw new CodedError(
+      'data_dir_corrupt',
+      'the certificate does not identify a node or a cluster',
+    );
   const body = { csrPem: makeCertificateRequest(identity.keyPem, child.name) };
   const answer = await call({ url, method: 'POST', path: '/v1/renew', trust: identity, body });
   const renewed = {
@@ -195,10 +198,7 @@ export async function renewAtParent(url: string, identity: ChildIdentity): Promi
 function readAnswer<T extends z.core.$ZodType>(schema: T, answer: unknown): z.output<T> {
   const parsed = z.safeParse(schema, answer);
   if (!parsed.success)
-    throw new CodedError(
-      'unreachable',
-      'what answers there does not speak as a tendril orchestrator',
-    );
+    throw new CodedError('unreachable', 'the server is not a tendril orchestrator');
   return parsed.data;
 }
 
@@ -211,14 +211,9 @@ function checkIssued(identity: ChildIdentity, name: string, kind: ChildKind): vo
     const ours = certificate.checkPrivateKey(createPrivateKey(identity.keyPem));
     if (issued && ours && child?.name === name && child.kind === kind) return;
   } catch (error) {
-    throw new CodedError(
-      'internal',
-      'the parent answered with something else than a certificate',
-      [],
-      error,
-    );
+    throw new CodedError('internal', 'the parent did not return a certificate', [], error);
   }
-  throw new CodedError('internal', 'the parent answered with a certificate for somebody else');
+  throw new CodedError('internal', 'the parent returned a certificate for a different node');
 }
 
 function timeText(timeMs: number): string {

@@ -30,10 +30,10 @@ test('a node with another key is refused on both sides', async () => {
   const [near, far] = duplexPair();
   const accepted = secureAsServer(far, server, keyFingerprint(client.keyPem));
   accepted.catch(() => undefined);
-  await expect(secureAsClient(near, client, wrong)).rejects.toThrow('another key');
+  await expect(secureAsClient(near, client, wrong)).rejects.toThrow('key does not match');
   const [otherNear, otherFar] = duplexPair();
   secureAsClient(otherNear, client, keyFingerprint(server.keyPem)).catch(() => undefined);
-  await expect(secureAsServer(otherFar, server, wrong)).rejects.toThrow('another key');
+  await expect(secureAsServer(otherFar, server, wrong)).rejects.toThrow('key does not match');
 });
 
 test('a stream that has ended is refused', async () => {

@@ -68,7 +68,9 @@ function problemOf(socket: TLSSocket, key: string | null): string | null {
   if (key === null) return null;
   const { raw } = socket.getPeerCertificate();
   const isExpected = raw && publicKeyFingerprint(new X509Certificate(raw)) === key;
-  return isExpected ? null : 'the other node has another key than its orchestrator says';
+  return isExpected
+    ? null
+    : "the other node's key does not match the one that its orchestrator reported";
 }
 
 function fail(socket: TLSSocket, problem: string, reject: (error: Error) => void): void {

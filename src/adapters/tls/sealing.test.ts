@@ -17,7 +17,7 @@ it('can be decrypted only with the key of the receiver', async () => {
   expect(openSealed(ours, sealedSchema.parse(JSON.parse(JSON.stringify(sealed))))).toBe(
     'the key of the authority, ü',
   );
-  expect(() => openSealed(other, sealed)).toThrow('does not open with its key');
+  expect(() => openSealed(other, sealed)).toThrow('cannot decrypt');
 });
 
 it('cannot be decrypted after a change of any part', async () => {
@@ -26,7 +26,7 @@ it('cannot be decrypted after a change of any part', async () => {
   const again = sealFor(key, 'secret');
   for (const part of ['from', 'nonce', 'tag', 'content'] as const) {
     const changed: SealedSecrets = { ...sealed, [part]: again[part] };
-    expect(() => openSealed(key, changed), part).toThrow('does not open with its key');
+    expect(() => openSealed(key, changed), part).toThrow('cannot decrypt');
   }
 });
 
@@ -37,9 +37,9 @@ it('seals several texts for a child, each with a nonce of its own', async () => 
   const [one, two] = [seal('ü'), seal('ü')];
   expect(one).not.toBe(two);
   expect([openText(key, one), openText(key, two)]).toEqual(['ü', 'ü']);
-  expect(() => openText(key, 'nothing')).toThrow('does not open with its key');
+  expect(() => openText(key, 'nothing')).toThrow('cannot decrypt');
   for (const announced of [publicKeyOf(await makeKey()), 'nothing', ''])
-    expect(() => sealer.createSeal(announced, keyFingerprint(key))).toThrow('has joined with');
+    expect(() => sealer.createSeal(announced, keyFingerprint(key))).toThrow('it joined with');
 });
 
 it('gives all voters the same key for secrets, and other authorities another one', async () => {

@@ -50,7 +50,7 @@ export function openSealed(keyPem: string, sealed: SealedSecrets): string {
   } catch (cause) {
     throw new CodedError(
       'data_dir_corrupt',
-      'what is sealed for this replica does not open with its key',
+      "this replica's key cannot decrypt the data sealed for it",
       [],
       cause,
     );

@@ -210,7 +210,7 @@ describe('the one TLS port', () => {
     const socket = await dial(site);
     socket.write('POST /endless HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n'.repeat(500));
     await closed(socket);
-    expect(site.turnedAway).toEqual(['requests without waiting for answers']);
+    expect(site.turnedAway).toEqual(['too many pipelined requests']);
     const patient = await dial(site);
     for (let i = 0; i < 20; i++) expect(await ask(patient, '/peer')).toContain('200 OK');
     patient.destroy();

@@ -73,7 +73,7 @@ export function peerOf(socket: unknown): ChildPeerOutcome {
   if (certificate === undefined) return null;
   if (!isAuthentic(socket)) return { refused: refusalOf(socket) };
   const child = childOf(certificate);
-  if (child === null) return { refused: 'it names no node and no cluster' };
+  if (child === null) return { refused: 'it does not identify a node or a cluster' };
   return {
     ...child,
     publicKeyFingerprint: publicKeyFingerprint(certificate),
@@ -90,7 +90,7 @@ export function replicaPeerOf(socket: unknown): ReplicaName | { readonly refused
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return null;
   if (!isAuthentic(socket)) return { refused: refusalOf(socket) };
-  return replicaOf(certificate.subjectAltName) ?? { refused: 'it names no replica' };
+  return replicaOf(certificate.subjectAltName) ?? { refused: 'it does not identify a replica' };
 }
 
 /** Whether the client has a valid certificate of this authority, for a child or a replica. */
@@ -118,7 +118,7 @@ function noteOutOfDate(socket: TLSSocket, caPem: string): void {
 }
 
 function refusalOf(socket: TLSSocket): string {
-  return `another authority issued it (${String(socket.authorizationError)})`;
+  return `it was issued by a different CA (${String(socket.authorizationError)})`;
 }
 
 export class SecureServer {
@@ -140,7 +140,7 @@ export class SecureServer {
       patience.strangerGraceMs,
     );
     const pipelines = new PipelineLimit(({ remoteAddress = 'unknown' }) =>
-      options.turnedAway('requests without waiting for answers', remoteAddress),
+      options.turnedAway('too many pipelined requests', remoteAddress),
     );
     this.server = createServer(
       {
@@ -327,7 +327,7 @@ export function refuseUpgrade(
 /** A child that trusts another authority closes the connection without an explanation. */
 function handshakeFailure(error: NodeJS.ErrnoException): string {
   return error.code === 'ECONNRESET'
-    ? 'hung up during the TLS handshake, perhaps because it trusts another authority'
+    ? 'disconnected during the TLS handshake, perhaps because it trusts a different CA'
     : `TLS handshake failed: ${reasonOf(error)}`;
 }
 

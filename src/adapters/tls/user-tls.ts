@@ -31,7 +31,7 @@ export async function acceptUser(
       reject(new CodedError('unreachable', problem));
     };
     user.on('error', (error) => fail(error.message));
-    user.once('close', () => fail('the user has left'));
+    user.once('close', () => fail('the client disconnected'));
     user.once('secure', () => resolve());
   });
   return { header, user };
@@ -54,7 +54,7 @@ async function read(connection: Duplex, length: number): Promise<Buffer> {
     const bytes: Buffer | null = connection.read(length);
     if (bytes?.length === length) return bytes;
     if (bytes !== null || connection.readableEnded || connection.destroyed)
-      throw new CodedError('unreachable', 'the user has left');
+      throw new CodedError('unreachable', 'the client disconnected');
     await new Promise<void>((resolve) => {
       const settle = (): void => {
         for (const event of EVENTS) connection.off(event, settle);

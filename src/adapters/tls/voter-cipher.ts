@@ -42,7 +42,7 @@ export class VoterCipher implements SecretCipher, GossipKeySource {
     } catch (cause) {
       throw new CodedError(
         'conflict',
-        'a secret was sealed by another authority; apply it again',
+        'a secret was sealed under a different CA; apply it again',
         [],
         cause,
       );

@@ -32,7 +32,7 @@ describe('a sealed datagram', () => {
     const [a, b] = [sealOf('a'), sealOf('b')];
     const datagram = sealed(a, 'b');
     expect(b.open(datagram)).toEqual({ from: 'a', content: Buffer.from('hello') });
-    expect(b.open(datagram)).toBe('it has arrived before');
+    expect(b.open(datagram)).toBe('it is a replay');
     expect(sealOf('c').open(datagram)).toContain('not sealed with the key');
   });
 
@@ -90,7 +90,7 @@ it('forgets the process that was silent for the longest time, above the limit', 
   withLimits({ gossipSessions: 2 }, () => {
     for (const datagram of [first, second, third])
       expect(b.open(must(datagram, 'a datagram'))).toMatchObject({ from: 'a' });
-    expect(b.open(must(second, 'a datagram'))).toBe('it has arrived before');
+    expect(b.open(must(second, 'a datagram'))).toBe('it is a replay');
     expect(b.open(must(first, 'a datagram'))).toMatchObject({ from: 'a' });
   });
 });

@@ -113,7 +113,7 @@ export class DatagramSeal {
   /** Returns the reason if the datagram is refused. */
   open(datagram: Buffer): OpenedDatagram | string {
     if (datagram.length < HEADER_BYTES + NAME_AT + TAG_BYTES || datagram[0] !== VERSION)
-      return 'it is no datagram of this protocol';
+      return 'it is not a gossip datagram';
     const number = datagram.readUInt32BE(KEY_NUMBER_AT);
     const key = this.#keys.find((one) => one.number === number);
     if (!key) return 'it is sealed with an old or unknown key';
@@ -125,8 +125,7 @@ export class DatagramSeal {
     const opened = this.#decrypt(datagram, session.key);
     if (opened === null) return 'it is not sealed with the key of this cluster';
     this.#remember(id, session);
-    if (!session.window.accept(datagram.readUIntBE(COUNT_AT, COUNT_BYTES)))
-      return 'it has arrived before';
+    if (!session.window.accept(datagram.readUIntBE(COUNT_AT, COUNT_BYTES))) return 'it is a replay';
     const nameEnd = NAME_AT + opened.readUInt8(NAME_AT - 1);
     const from = opened.toString('latin1', NAME_AT, nameEnd);
     if (!this.#members.has(from)) return 'its sender is not a member';

@@ -68,7 +68,7 @@ test('a file that changes is read again, and a broken one leaves the last positi
   expect(warnings[1]).toEqual({
     line: 2,
     problem: 'expected NETWORK,LATITUDE,LONGITUDE',
-    message: 'the positions of users cannot be read; the last ones stay',
+    message: 'cannot read user positions; keeping the previous positions',
   });
   expect(file.positionOf('10.1.2.0/24')).toEqual(MUNICH);
 

@@ -65,7 +65,7 @@ export class PositionsFile implements UserPositions {
       return;
     }
     this.#positions = read.value;
-    this.#components.logger.info({ file: this.#path }, 'the positions of users were read');
+    this.#components.logger.info({ file: this.#path }, 'loaded user positions');
   }
 
   async #read(): Promise<Result<UserPositions, FileProblem>> {
@@ -83,10 +83,11 @@ export class PositionsFile implements UserPositions {
   }
 
   #reject({ line, problem }: FileProblem): void {
-    const kept = this.#positions === null ? 'no positions are known' : 'the last ones stay';
+    const kept =
+      this.#positions === null ? 'no positions are known' : 'keeping the previous positions';
     this.#components.logger.warn(
       { file: this.#path, ...(line !== null && { line }), problem },
-      `the positions of users cannot be read; ${kept}`,
+      `cannot read user positions; ${kept}`,
     );
   }
 }

@@ -15,7 +15,7 @@ export async function checkReplaceable(): Promise<void> {
   for (const path of [process.execPath, launcher, '.'])
     await realpath(path).catch((error: unknown) => {
       const missing = path === '.' ? 'its working directory' : path;
-      const problem = `the node could not start again: ${missing} is gone. Restart it by hand`;
+      const problem = `the node could not restart: ${missing} is gone. Restart it manually`;
       throw new CodedError('conflict', problem, [], error);
     });
 }

@@ -50,7 +50,7 @@ export function authenticateUser(
 ): Principal {
   const tokenText = bearerToken(authorization);
   if (tokenText === undefined)
-    throw new CodedError('unauthenticated', 'expected a header "Authorization: Bearer TOKEN"');
+    throw new CodedError('unauthenticated', 'expected an "Authorization: Bearer TOKEN" header');
   const authenticated = backend.authenticate(tokenText, address);
   if (!authenticated.ok && authenticated.error.code === 'token_malformed')
     throw new CodedError(

@@ -41,7 +41,7 @@ export function forwardingHeaders(principal: Principal): Record<string, string> 
   if (role) return { ...actor, [ROLE_HEADER]: role };
   throw new CodedError(
     'forbidden',
-    `${name} needs the role viewer for everything to reach a cluster`,
+    `${name} needs the viewer role in all namespaces to reach a cluster`,
   );
 }
 
@@ -53,7 +53,8 @@ export function principalFromParent(
   const { [ACTOR_HEADER]: actor, [ROLE_HEADER]: role = 'admin', [USER_HEADER]: user } = headers;
   if (user !== undefined) {
     const identity = parseIdentity(String(user));
-    if (!identity) throw new CodedError('forbidden', 'the parent names its user in an unknown way');
+    if (!identity)
+      throw new CodedError('forbidden', 'the parent identified its user in an unsupported format');
     return backend.principalOf({ ...identity, level: identity.level + 1 }); // AC10
   }
   const isNamed = typeof actor === 'string' && ACTOR_PATTERN.test(actor);

@@ -60,7 +60,7 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
       if (outcome.name !== id)
         throw new CodedError(
           'conflict',
-          `this request was sent before and created token ${outcome.name}; revoke it and create another one`,
+          `this request was already processed and created token ${outcome.name}; revoke it and create a new one`,
         );
       return { id, token: text, expiresAtMs: terms.expiresAtMs };
     },
@@ -97,9 +97,9 @@ function termsForUser(principal: Principal, body: TokenBody, nowMs: number) {
   if (user === undefined)
     throw invalid(
       'user',
-      `${principal.name} is no user of this orchestrator; name a user or a role`,
+      `${principal.name} is not a user of this orchestrator; specify a user or a role`,
     );
-  if (uses !== undefined) throw invalid('uses', 'only tokens for machines count their uses');
+  if (uses !== undefined) throw invalid('uses', 'only join tokens have a limited number of uses');
   if (ttl !== undefined && ttl > limits.userTokenLifeMs)
     throw invalid('ttl', `at most ${formatDuration(limits.userTokenLifeMs)} for a user`);
   const wantedMs = nowMs + (ttl ?? USER_TTL_MS);

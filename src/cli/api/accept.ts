@@ -9,7 +9,7 @@ export function accept<S extends z.core.$ZodType>(schema: S, value: unknown): z.
   if (outcome.ok) return outcome.value;
   throw new CodedError(
     'unavailable',
-    'this version does not understand the answer of the orchestrator; compare `tendril version` and `tendril status`',
+    "this version cannot parse the orchestrator's response; compare `tendril version` and `tendril status`",
     outcome.error,
   );
 }

@@ -257,7 +257,7 @@ export class Exchange {
     try {
       return JSON.parse(text);
     } catch (error) {
-      throw notTendril(this.describe(server), 'its answer is not JSON', error);
+      throw notTendril(this.describe(server), 'its response is not JSON', error);
     }
   }
 
@@ -268,7 +268,7 @@ export class Exchange {
       if (error instanceof BodyTooLarge)
         throw new Failure(
           'refused',
-          new CodedError('too_large', `the answer of ${this.describe(server)}`),
+          new CodedError('too_large', `the response from ${this.describe(server)}`),
         );
       if (this.#ended.aborted) throw new Exit('interrupted');
       throw new Failure('lost', new StreamBroken(this.describe(server), error));

@@ -36,7 +36,7 @@ export class Failure extends Error {
 export class StreamBroken extends CodedError {
   /** `server`: as messages name it, here and in the functions below. */
   constructor(server: string, cause: unknown) {
-    super('unreachable', `${server}: the connection broke`, [], cause);
+    super('unreachable', `${server}: the connection was lost`, [], cause);
   }
 }
 
@@ -87,7 +87,7 @@ function badCertificate(server: string, code: string, cause: Error): CodedError 
     const problem = code === 'CERT_HAS_EXPIRED' ? 'has expired' : 'is not valid yet';
     return new CodedError(
       'certificate_refused',
-      `the certificate of ${server} ${problem}, by the clock of this machine`,
+      `the certificate of ${server} ${problem}, according to this machine's clock`,
       [],
       cause,
     );
@@ -98,10 +98,10 @@ function badCertificate(server: string, code: string, cause: Error): CodedError 
 const REASONS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused: no program listens on that port',
   ENOTFOUND: 'host not found',
-  EAI_AGAIN: 'the DNS server does not answer',
+  EAI_AGAIN: 'the DNS server is not responding',
   EHOSTUNREACH: 'no route to the host',
   ENETUNREACH: 'no route to the network',
-  ETIMEDOUT: 'the host does not answer',
+  ETIMEDOUT: 'the host is not responding',
   EPROTO: 'the program on that port does not speak TLS 1.3',
   ECONNRESET: 'the server closed the connection during the TLS handshake',
 };

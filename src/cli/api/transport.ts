@@ -368,7 +368,7 @@ export class ApiTransport {
         const leftS = Math.ceil((startedMs + retryMs - performance.now()) / 1000);
         waiting(
           error === null
-            ? `${this.destination} has not answered yet`
+            ? `${this.destination} has not responded yet`
             : `${error.message}; retrying for ${leftS} s`,
         );
       },

@@ -49,7 +49,7 @@ describe('doctor', () => {
     const file = join(rig.directory, 'docker.sock');
     await writeFile(file, '');
     expect(await doctor({ DOCKER_HOST: `unix://${file}` })).toContain(
-      `no container engine answers at ${file} (DOCKER_HOST)`,
+      `no container engine is responding at ${file} (DOCKER_HOST)`,
     );
     const missing = await doctor({
       DOCKER_HOST: 'unix:///no.sock',

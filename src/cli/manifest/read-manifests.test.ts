@@ -190,7 +190,7 @@ describe('invalid manifests', () => {
     [
       'has an unknown field',
       `${good}  imgae: x\n`,
-      ['web.yaml:8:3: spec.imgae: unknown field; known here: '],
+      ['web.yaml:8:3: spec.imgae: unknown field; valid fields: '],
     ],
     [
       'has a misspelt field',
@@ -221,7 +221,7 @@ describe('invalid manifests', () => {
       'has an unknown runtime',
       good.replace('process', 'vax'),
       [
-        'web.yaml:6:12: spec.runtime: runtime is one of process, python, javascript, container, vm, wasm',
+        'web.yaml:6:12: spec.runtime: runtime must be one of process, python, javascript, container, vm, wasm',
       ],
     ],
     [
@@ -277,7 +277,7 @@ describe('invalid manifests', () => {
       'services:\n  web:\n    image: a b\n    build: .\n    environment: { "1": x }\n    privileged: true\n    env_file: no.env\n',
       [
         'web.yaml:3:5: services.web.image: an image such as nginx',
-        'web.yaml:5:20: services.web.environment["1"]: an environment name has letters',
+        'web.yaml:5:20: services.web.environment["1"]: an environment variable name may contain only letters',
         'web.yaml:6:5: services.web.privileged: containers get more rights only by',
         'web.yaml:7:5: services.web.env_file: no.env does not exist',
       ],
@@ -302,7 +302,7 @@ describe('invalid manifests', () => {
       'apiVersion: tendril/v1\nkind: Task\nmetadata: {name: a}\nspec: {runtime: wasm, module: a, objects: [{keys: a}]}\n',
       [
         'spec.objects: runtime wasm cannot use objects while it runs; run it as a task with inputs',
-        'spec.module: no entry of artifacts has this path',
+        'spec.module: no entry in artifacts has this path',
       ],
     ],
   ])('%s', async (_, text, expected) => {

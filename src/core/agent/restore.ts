@@ -67,6 +67,9 @@ function restoreState(
     instance.startedAtMs = nowMs;
     instance.setState(isUnready ? 'STARTING' : 'RUNNING', nowMs, { endpoints: [...endpoints] });
   } else {
-    instance.setState('FAILED', nowMs, { reason: 'ended while tendril was not running', exitCode });
+    instance.setState('FAILED', nowMs, {
+      reason: 'exited while tendril was not running',
+      exitCode,
+    });
   }
 }

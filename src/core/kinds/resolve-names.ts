@@ -44,7 +44,7 @@ function checkBorders(kind: string, spec: unknown, namespace: string): Finding[]
   return foreignReferences(kind, spec, namespace)
     .filter(({ named }) => !CAN_BE_SHARED.includes(named))
     .map(({ named, path }) =>
-      findingAt(path, `names another namespace; the ${named} must be in ${namespace}`),
+      findingAt(path, `refers to another namespace; the ${named} must be in ${namespace}`),
     );
 }
 
@@ -52,7 +52,7 @@ function checkBorders(kind: string, spec: unknown, namespace: string): Finding[]
 function checkNodes(spec: unknown, namespace: string): Finding[] {
   const isForNodes = typeof spec === 'object' && spec !== null && 'nodes' in spec;
   if (!isForNodes || namespace === DEFAULT_NAMESPACE) return [];
-  return [findingAt(['nodes'], 'only the namespace default can give files to nodes')];
+  return [findingAt(['nodes'], 'only the default namespace can provide files to nodes')];
 }
 
 function findingAt(inSpec: Finding['path'], message: string): Finding {

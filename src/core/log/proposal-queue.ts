@@ -26,9 +26,9 @@ export class ProposalQueue {
     if (length > limits.logEntryBytes)
       return `an entry of ${length} bytes is over the limit of ${limits.logEntryBytes}`;
     if (this.#waiting.length >= limits.logQueueEntries)
-      return `${limits.logQueueEntries} proposals already wait for the disk`;
+      return `${limits.logQueueEntries} proposals are already waiting for the disk`;
     if (this.#bytes + length > limits.logQueueBytes)
-      return `${this.#bytes} bytes of proposals already wait for the disk`;
+      return `${this.#bytes} bytes of proposals are already waiting for the disk`;
     this.#waiting.push(proposal);
     this.#bytes += length;
     return null;

@@ -14,16 +14,16 @@ const table = {
   invalid_manifest: {
     status: 400,
     message: 'The manifest is not valid',
-    hint: 'See the details: each names a file, a line and a field.',
+    hint: 'Fix the fields listed in the details and try again.',
   },
   no_context: {
     status: 400,
     message: 'No orchestrator is selected',
-    hint: 'Start one with `tendril up`, select a context (tendril context list), or give --server and --token.',
+    hint: 'Start one with `tendril up`, select a context (tendril context list), or pass --server and --token.',
   },
   invalid_config: {
     status: 400,
-    message: 'The configuration file of the command line is not valid',
+    message: 'The CLI configuration file is not valid',
     hint: 'Correct the file, or use another one: TENDRIL_CONFIG=FILE.',
   },
   invalid_package: {
@@ -33,7 +33,7 @@ const table = {
   },
   unknown_kind: {
     status: 400,
-    message: 'Unknown kind of resource',
+    message: 'Unknown resource kind',
     hint: 'List the kinds: tendril get --help.',
   },
   too_large: {
@@ -53,24 +53,24 @@ const table = {
   },
   migration_failed: {
     status: 409,
-    message: 'The live migration has failed',
+    message: 'The live migration failed',
     hint: 'The instance stays where it is. Choose another target with --to, or move it without --live.',
   },
   update_failed: {
     status: 409,
-    message: 'The update has failed, and the service has returned to an earlier version',
+    message: 'The update failed and the service was rolled back',
     hint: 'List its versions: tendril history SERVICE. Correct the manifest and apply it again.',
   },
   topology_failed: {
     status: 409,
-    message: 'The change of the topology has failed, and was undone',
+    message: 'The topology change failed and was rolled back',
     hint: 'See its steps: tendril describe topology NAME. Correct the manifest and apply it again.',
   },
   // authentication
   unauthenticated: {
     status: 401,
     message: 'A valid token is required',
-    hint: 'Use a context that `tendril up` wrote, or --token. Create a token: tendril token create --role admin.',
+    hint: 'Use a context created by `tendril up`, or pass --token. To create a token: tendril token create --role admin.',
   },
   forbidden: {
     status: 403,
@@ -79,7 +79,7 @@ const table = {
   },
   token_unknown: {
     status: 401,
-    message: 'The orchestrator does not know this token',
+    message: 'The orchestrator does not recognise this token',
     hint: 'Check the address. If the token was revoked or its user deleted, ask an administrator for a new one.',
   },
   token_expired: {
@@ -90,7 +90,7 @@ const table = {
   token_used_up: {
     status: 401,
     message: 'The token has no uses left',
-    hint: 'A token is valid for one machine by default. For more: tendril token create --uses N.',
+    hint: 'By default, a token lets one machine join. To allow more: tendril token create --uses N.',
   },
   login_refused: {
     status: 401,
@@ -100,22 +100,22 @@ const table = {
   provider_failed: {
     status: 502,
     message: 'The identity provider cannot be used',
-    hint: 'Check that it runs, and the --oidc-issuer of the orchestrator. Tokens of tendril work without it.',
+    hint: "Check that the provider is running and that the orchestrator's --oidc-issuer is correct. Tendril tokens work without the provider.",
   },
   token_malformed: {
     status: 400,
-    message: 'This is not a token',
+    message: 'The token is malformed',
     hint: 'A token looks like tdl1.<ca-sha256>.<id>.<secret>.',
   },
   wrong_ca: {
     status: 401,
     message: 'The token belongs to another orchestrator',
-    hint: 'The token names a CA, and this orchestrator has another one. Check the address. If it is right, create a new token, or name the cluster with --site.',
+    hint: 'The token was issued for a different CA. Check the address. If it is correct, create a new token, or select the cluster with --site.',
   },
   wrong_role: {
     status: 403,
-    message: 'The token is for another role',
-    hint: 'Workers join with a token of the role worker, clusters with cluster, replicas with voter or learner.',
+    message: 'The token has the wrong role',
+    hint: 'Use a token with the role worker for a worker, cluster for a cluster, and voter or learner for a replica.',
   },
   name_taken: {
     status: 409,
@@ -124,13 +124,13 @@ const table = {
   },
   clock_skew: {
     status: 400,
-    message: 'The clocks of the two machines differ too much',
+    message: 'The clocks of the two machines are too far apart',
     hint: 'Synchronise both clocks (NTP), then try again.',
   },
   not_a_member: {
     status: 403,
     message: 'This node is not a member of the orchestrator',
-    hint: 'It was removed, or it joined after the backup from which the orchestrator was restored. To join again, give it a new token: tendril up --join URL --token-file FILE.',
+    hint: 'The node was removed, or the orchestrator was restored from a backup made before the node joined. To rejoin, use a new token: tendril up --join URL --token-file FILE.',
   },
   certificate_refused: {
     status: 401,
@@ -146,7 +146,7 @@ const table = {
   namespace_missing: {
     status: 404,
     message: 'The namespace does not exist',
-    hint: 'List them with tendril get namespaces. An administrator adds one with tendril namespace create NAME.',
+    hint: 'List namespaces with tendril get namespaces. An administrator can create one with tendril namespace create NAME.',
   },
   namespace_not_empty: {
     status: 409,
@@ -156,7 +156,7 @@ const table = {
   object_not_allowed: {
     status: 403,
     message: 'The program may not use this object',
-    hint: 'Name it in the spec of the service or task, below objects; with write: true if it changes it.',
+    hint: 'List the object under objects in the spec of the service or task. Add write: true if the program modifies it.',
   },
   other_project: {
     status: 409,
@@ -196,12 +196,12 @@ const table = {
   quota_exceeded: {
     status: 409,
     message: 'Quota exceeded',
-    hint: 'Free resources, or ask an administrator. See the use: tendril quota.',
+    hint: 'Free up resources, or ask an administrator to raise the quota. See current usage: tendril quota.',
   },
   rate_limited: {
     status: 429,
     message: 'Too many requests',
-    hint: 'Wait for the time in the header Retry-After, or ask an administrator for a higher rate limit.',
+    hint: 'Wait for the time given in the Retry-After header, or ask an administrator for a higher rate limit.',
   },
   impossible: {
     status: 422,
@@ -211,7 +211,7 @@ const table = {
   unavailable: {
     status: 503,
     message: 'Temporarily unavailable',
-    hint: 'Try again. If it fails again: tendril doctor.',
+    hint: 'Try again. If the problem persists, run: tendril doctor.',
   },
   no_local_instance: {
     status: 503,
@@ -221,12 +221,12 @@ const table = {
   not_leading: {
     status: 503,
     message: 'This replica is not the leader',
-    hint: 'Send the request to the leader: tendril get replicas. The command line does so by itself.',
+    hint: 'Send the request to the leader (see tendril get replicas). The CLI does this automatically.',
   },
   no_quorum: {
     status: 503,
     message: 'No quorum, so nothing can be changed now',
-    hint: 'Instances keep running. Start the missing voters again, or the etcd that holds the log. If a majority is lost for good: tendril recover.',
+    hint: 'Instances keep running. Restart the missing voters, or the etcd that stores the log. If a majority is permanently lost: tendril recover.',
   },
   unreachable: {
     status: 502,
@@ -236,17 +236,17 @@ const table = {
   timed_out: {
     status: 504,
     message: 'Timed out',
-    hint: 'It may still succeed. Check with tendril describe, or wait longer: --timeout.',
+    hint: 'The operation may still be in progress. Check with tendril describe, or raise --timeout.',
   },
   internal: {
     status: 500,
     message: 'Internal error in Tendril',
-    hint: 'Please report it with the log lines around it.',
+    hint: 'Please report this bug and include the surrounding log lines.',
   },
   // this machine
   data_dir_locked: {
     status: 503,
-    message: 'Another tendril uses this data directory',
+    message: 'Another tendril process is using this data directory',
     hint: 'Stop the other process, or use another directory: --data-dir.',
   },
   data_dir_format: {
@@ -256,48 +256,48 @@ const table = {
   },
   data_dir_read_only: {
     status: 503,
-    message: 'The data directory cannot be written',
+    message: 'The data directory is not writable',
     hint: 'Check its owner and that the file system is not mounted read-only.',
   },
   data_dir_shared: {
     status: 503,
-    message: 'Other users can change this data directory',
-    hint: 'It contains the keys of this node. Make it writable only by the user that runs tendril.',
+    message: 'Other users can write to this data directory',
+    hint: "The directory contains this node's keys. Make it writable only by the user that runs tendril.",
   },
   data_dir_corrupt: {
     status: 503,
     message: 'The data directory is damaged',
-    hint: 'Restore it from a backup, see docs/how-to/operations.md.',
+    hint: 'Restore it from a backup. See docs/how-to/operations.md.',
   },
   data_dir_foreign: {
     status: 503,
-    message: 'This is not a data directory of Tendril',
-    hint: 'Choose an empty or a new directory: --data-dir.',
+    message: 'This is not a Tendril data directory',
+    hint: 'Choose an empty or new directory with --data-dir.',
   },
   etcd_refused: {
     status: 503,
-    message: 'etcd refuses this orchestrator',
-    hint: 'Check --log-user and --log-password-file, and that the role may read and write the keys of the log: docs/how-to/etcd.md.',
+    message: 'etcd denied access to this orchestrator',
+    hint: "Check --log-user and --log-password-file, and that the user's role can read and write the log's keys. See docs/how-to/etcd.md.",
   },
   etcd_untrusted: {
     status: 503,
-    message: 'No trusted connection to etcd',
-    hint: 'Check the URL (etcd:// without TLS, etcds:// with TLS), --log-ca, --log-cert, --log-key, and the names in the certificate of etcd.',
+    message: 'Cannot establish a trusted connection to etcd',
+    hint: "Check the URL (etcd:// without TLS, etcds:// with TLS), --log-ca, --log-cert, --log-key, and the host names in etcd's certificate.",
   },
   etcd_foreign: {
     status: 503,
     message: 'The keys in etcd are not a log that this version can read',
-    hint: 'Use a later version, or another name at the end of --log: etcd://HOST:PORT/NAME.',
+    hint: 'Use a newer version, or a different NAME in --log etcd://HOST:PORT/NAME.',
   },
   etcd_damaged: {
     status: 503,
     message: 'etcd has lost entries that it acknowledged',
-    hint: 'It was emptied, replaced or restored from an old backup. See docs/how-to/etcd.md.',
+    hint: 'etcd was wiped, replaced or restored from an old backup. See docs/how-to/etcd.md.',
   },
   disk_full: {
     status: 507,
     message: 'The disk is full',
-    hint: 'Free some space. Nothing that was acknowledged is lost.',
+    hint: 'Free some space. No acknowledged change has been lost.',
   },
   port_in_use: {
     status: 503,
@@ -306,24 +306,24 @@ const table = {
   },
   cannot_listen: {
     status: 503,
-    message: 'The address cannot be opened',
+    message: 'Cannot listen on the address',
     hint: 'Choose an address of this machine with --listen or --dns. Ports below 1024 need root or CAP_NET_BIND_SERVICE.',
   },
   // artifacts
   artifact_missing: {
     status: 409,
     message: 'The orchestrator does not have the contents of the artifact',
-    hint: 'Send them: tendril artifact put NAME PATH.',
+    hint: 'Upload them: tendril artifact put NAME PATH.',
   },
   artifact_damaged: {
     status: 422,
-    message: 'The contents of the artifact are not what its hash says',
-    hint: 'They are fetched again. If that does not help, send them again: tendril artifact put NAME PATH.',
+    message: 'The contents of the artifact do not match its hash',
+    hint: 'The contents will be downloaded again. If the error persists, upload them again: tendril artifact put NAME PATH.',
   },
   artifact_unavailable: {
     status: 503,
     message: 'The artifact could not be fetched',
-    hint: 'The node tries again. Check that the orchestrator has it: tendril get artifacts.',
+    hint: 'The node will retry. Check that the orchestrator has the artifact: tendril get artifacts.',
   },
   ...RUNTIME_ERRORS,
 } as const satisfies Record<string, { status: number; message: string; hint: string }>;

@@ -8,7 +8,7 @@ const labelKey = z
   .check(
     z.regex(
       /^[A-Za-z0-9]([A-Za-z0-9._/-]{0,126}[A-Za-z0-9])?$/,
-      'a label key has letters, digits and ". _ / -"',
+      'a label key may contain only letters, digits and ". _ / -"',
     ),
   );
 const labelValue = boundedString(limits.labelValueLength);

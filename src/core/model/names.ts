@@ -35,7 +35,7 @@ export const metadataSchema = z
     z.refine(
       ({ name, namespace }) =>
         namespace === undefined || [undefined, namespace].includes(name.split('.')[1]),
-      { path: ['namespace'], error: 'the name ends with another namespace' },
+      { path: ['namespace'], error: 'the name ends with a different namespace' },
     ),
   );
 

@@ -7,13 +7,13 @@ export const RUNTIME_ERRORS = {
   },
   instance_ended: {
     status: 409,
-    message: 'The instance has ended',
+    message: 'The instance has exited',
     hint: 'See why: tendril describe instance NAME.',
   },
   copy_failed: {
     status: 422,
     message: 'The copy failed',
-    hint: 'Check both paths. In the instance, cp has the permissions of its user: tendril exec NAME -- ls -l PATH.',
+    hint: "Check both paths. Inside the instance, cp runs as the instance's user: tendril exec NAME -- ls -l PATH.",
   },
   image_not_found: {
     status: 422,
@@ -22,23 +22,23 @@ export const RUNTIME_ERRORS = {
   },
   image_refused: {
     status: 422,
-    message: 'The registry refuses the image',
+    message: 'The registry denied access to the image',
     hint: 'Check spec.image, and the username and password in the secret of spec.imageLogin.',
   },
   image_unavailable: {
     status: 503,
     message: 'The image could not be pulled',
-    hint: 'The node tries again. If it cannot reach the registry, use spec.imageArchive.',
+    hint: 'The node will retry. If it cannot reach the registry, use spec.imageArchive.',
   },
   image_archive_invalid: {
     status: 422,
     message: 'The image archive cannot be used',
-    hint: 'Write it again with docker save IMAGE, with the name in spec.image, and send it again.',
+    hint: 'Recreate the archive with docker save IMAGE, using the name in spec.image, and upload it again.',
   },
   volume_missing: {
     status: 409,
     message: 'A volume is missing',
-    hint: 'Put its data back, or give it up with tendril volume accept-loss. See docs/how-to/volumes.md.',
+    hint: 'Restore its data, or accept the loss with tendril volume accept-loss. See docs/how-to/volumes.md.',
   },
   node_unsuitable: {
     status: 422,
@@ -47,8 +47,8 @@ export const RUNTIME_ERRORS = {
   },
   device_missing: {
     status: 422,
-    message: 'The node lacks a free device',
-    hint: 'Plug the device in. `tendril describe node NAME` shows the devices and their users.',
+    message: 'The node has no free device',
+    hint: 'Plug in the device. `tendril describe node NAME` lists the devices and the instances that use them.',
   },
   runtime_missing: {
     status: 422,
@@ -57,12 +57,12 @@ export const RUNTIME_ERRORS = {
   },
   users_unmeasurable: {
     status: 503,
-    message: 'The round trips of users cannot be measured',
+    message: 'Cannot measure round-trip times to users',
     hint: 'Run tendril as root, on Linux 5.15 or newer or with iproute2. Check with: tendril doctor.',
   },
   runtime_failed: {
     status: 503,
     message: 'The runtime reported an error',
-    hint: 'See the reason, and the log of the runtime on the node.',
+    hint: "For details, see the runtime's log on the node.",
   },
 } as const;

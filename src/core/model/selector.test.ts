@@ -93,12 +93,12 @@ describe('label selectors', () => {
   });
 
   it.each([
-    ['=web', '"=web" at character 1: expected the key of a label before it'],
+    ['=web', '"=web" at character 1: expected a label key before it'],
     ['a, app=a=b', '"app=a=b" at character 4: expected one condition, such as '],
     ['os=linux arch=arm64', '"os=linux arch=arm64" at character 1: expected one condition'],
     ['app in web', '"app in web" at character 1: expected a list, as in site in (a,b)'],
     ['x,  app in (a', '"app in (a" at character 5: expected a list'],
-    ['()', 'expected the key of a label before it'],
+    ['()', 'expected a label key before it'],
   ])('refuses %s and says where it is wrong', (text, problem) => {
     expect(parseSelector(text)).toMatchObject({ error: expect.stringContaining(problem) });
   });

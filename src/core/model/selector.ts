@@ -73,7 +73,7 @@ function parseCondition(text: string): Condition | null {
 }
 
 function expectedFor(text: string): string {
-  if (/^[=<>:(]/.test(text)) return 'the key of a label before it';
+  if (/^[=<>:(]/.test(text)) return 'a label key before it';
   if (/\s(in|notin)\b/.test(text)) return 'a list, as in site in (a,b)';
   return 'one condition, such as app=web, memory>=2GB, gpu or !gpu';
 }

@@ -50,24 +50,24 @@ describe('validate', () => {
     [
       'an unknown field',
       { resources: { gpu: 1 } },
-      'spec.resources.gpu: unknown field; known here: cpu, memory, disk, devices',
+      'spec.resources.gpu: unknown field; valid fields: cpu, memory, disk, devices',
     ],
     [
       'an unknown runtime',
       { runtime: 'docker' },
-      'spec.runtime: runtime is one of process, python, javascript, container, vm, wasm',
+      'spec.runtime: runtime must be one of process, python, javascript, container, vm, wasm',
     ],
     [
       'no runtime',
       { runtime: undefined },
-      'spec.runtime: runtime is one of process, python, javascript, container, vm, wasm',
+      'spec.runtime: runtime must be one of process, python, javascript, container, vm, wasm',
     ],
     [
       'a fraction',
       { replicas: 1.5 },
       'spec.replicas: expected a whole number up to 1000, per-node or per-cluster',
     ],
-    ['an empty command', { command: [] }, 'spec.command: name the program to run'],
+    ['an empty command', { command: [] }, 'spec.command: specify the program to run'],
     ['a list for text', { command: [['sh']] }, 'spec.command[0]: expected text, got a list'],
     [
       'a number for text',
@@ -87,7 +87,7 @@ describe('validate', () => {
     [
       'a wrong key',
       { env: { '1a': 'x' } },
-      'spec.env["1a"]: an environment name has letters, digits and "_"',
+      'spec.env["1a"]: an environment variable name may contain only letters, digits and "_"',
     ],
     [
       'a missing field',
@@ -107,7 +107,7 @@ describe('validate', () => {
     expect(wrong(serviceSchema, service({ replicas: '3' }, { kind: 'Job', more: 1 }))).toEqual([
       'kind: expected Service',
       'spec.replicas: expected a whole number up to 1000, per-node or per-cluster',
-      'more: unknown field; known here: apiVersion, kind, metadata, spec',
+      'more: unknown field; valid fields: apiVersion, kind, metadata, spec',
     ]);
   });
 

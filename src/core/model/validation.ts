@@ -67,7 +67,7 @@ export function formatPath(path: Path): string {
   return text;
 }
 
-const NO_BRANCH = 'has none of the forms that are expected here';
+const NO_BRANCH = 'does not match any of the accepted forms';
 
 class ErrorWording {
   /** The valid fields of an object, by the list of its unknown keys. */
@@ -90,7 +90,7 @@ class ErrorWording {
       case 'invalid_format':
         return issue.format === 'starts_with'
           ? `must start with "${issue.prefix}"`
-          : 'has the wrong form';
+          : 'has an invalid format';
       case 'not_multiple_of':
         return `expected a multiple of ${issue.divisor}`;
       case 'unrecognized_keys':
@@ -112,7 +112,7 @@ class ErrorWording {
     );
     if (similar !== undefined) return `unknown field; did you mean ${similar}?`;
     return validFields.length > 0
-      ? `unknown field; known here: ${validFields.join(', ')}`
+      ? `unknown field; valid fields: ${validFields.join(', ')}`
       : 'unknown field';
   }
 }
@@ -200,7 +200,8 @@ function hintFor({
 function nameOfType(input: unknown): string {
   if (input === null) return 'null';
   if (Array.isArray(input)) return 'a list';
-  if (typeof input === 'number') return Number.isFinite(input) ? String(input) : 'no finite number';
+  if (typeof input === 'number')
+    return Number.isFinite(input) ? String(input) : 'a non-finite number';
   return TYPE_NAMES[typeof input] ?? typeof input;
 }
 

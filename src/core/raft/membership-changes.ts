@@ -74,7 +74,7 @@ export class MembershipChanges {
         ? 'the leader has not committed an entry of its term yet: try again'
         : null) ??
       (memberships.currentIndex > commit
-        ? 'another change of the replicas is in progress: try again'
+        ? 'another membership change is in progress: try again'
         : null);
     const after = refusal ?? applyChange(memberships.current, change);
     if (typeof after === 'string') {

@@ -76,10 +76,10 @@ export function applyChange(membership: Membership, change: MembershipChange): M
   const others = membership.filter((replica) => replica.id !== id);
   switch (change.do) {
     case 'add':
-      if (existing) return `${existing.name} is a replica already`;
+      if (existing) return `${existing.name} is already a replica`;
       if (others.some(({ name }) => name === change.replica.name))
         return `there is another replica named ${change.replica.name}`;
-      if (membership.length >= REPLICAS_MAX) return `there are ${REPLICAS_MAX} replicas already`;
+      if (membership.length >= REPLICAS_MAX) return `there are already ${REPLICAS_MAX} replicas`;
       return validated([...others, change.replica]);
     case 'setRole':
       return existing
@@ -98,8 +98,8 @@ export function applyChange(membership: Membership, change: MembershipChange): M
 
 function validated(membership: readonly Replica[]): Membership | string {
   const voters = votersOf(membership).length;
-  if (voters === 0) return 'the last voter has to stay';
-  if (voters > VOTERS_MAX) return `there are ${VOTERS_MAX} voters already`;
+  if (voters === 0) return 'the last voter cannot be removed';
+  if (voters > VOTERS_MAX) return `there are already ${VOTERS_MAX} voters`;
   return [...membership].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 

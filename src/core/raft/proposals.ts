@@ -49,14 +49,14 @@ export class Proposals {
 
   /** The reason why a proposal of this size is refused. Null if it is accepted. */
   refusal(bytes: number): string | null {
-    if (this.#replica.role !== 'leader') return 'this replica does not lead';
+    if (this.#replica.role !== 'leader') return 'this replica is not the leader';
     if (this.#transfer.isInProgress) return 'the leadership is being transferred: try again';
     if (bytes > limits.logEntryBytes)
       return `an entry of ${bytes} bytes is over the limit of ${limits.logEntryBytes}`;
     if (this.#byIndex.size >= limits.logQueueEntries)
-      return `${limits.logQueueEntries} proposals already wait for a quorum`;
+      return `${limits.logQueueEntries} proposals are already waiting for a quorum`;
     if (this.#bytes + bytes > limits.logQueueBytes)
-      return `${this.#bytes} bytes of proposals already wait for a quorum`;
+      return `${this.#bytes} bytes of proposals are already waiting for a quorum`;
     return null;
   }
 

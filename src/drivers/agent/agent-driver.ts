@@ -373,7 +373,10 @@ export class AgentDriver {
         this.#parentLink.send(effect.message);
         return;
       case 'restartUplink':
-        this.#components.logger.warn({ reason: effect.reason }, 'link to orchestrator starts over');
+        this.#components.logger.warn(
+          { reason: effect.reason },
+          'restarting the link to orchestrator',
+        );
         this.#parentLink.reopen(effect.reason);
         return;
       default:

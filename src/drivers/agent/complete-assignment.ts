@@ -25,7 +25,7 @@ export function assignmentCompleter(
     if (missing !== null)
       throw new CodedError(
         'node_unsuitable',
-        `the service uses ${missing}, and there is no such label: tendril node label NODE KEY=VALUE`,
+        `the service uses ${missing}, but there is no such label: tendril node label NODE KEY=VALUE`,
       );
     const env = { ...variablesOf(declared), ...spec.env };
     const assignment = { ...declared, spec: { ...spec, env } };

@@ -86,7 +86,7 @@ test.each<[string, object, World, string]>([
       get: (_port, _path, signal) =>
         new Promise((resolve) => signal.addEventListener('abort', () => resolve(refused('late')))),
     },
-    'failed: GET /health: no answer within 100ms',
+    'failed: GET /health: no response within 100ms',
   ],
   ['an open port', { tcp: {} }, { withOutput: true }, 'passed: '],
   [
@@ -118,7 +118,7 @@ test.each<[string, object, World, string]>([
     'a command that does not end',
     run,
     command('waiting'),
-    'failed: the command did not end within 100ms: waiting',
+    'failed: the command did not exit within 100ms: waiting',
   ],
   [
     'a command that the node does not have',

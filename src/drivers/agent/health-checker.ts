@@ -120,7 +120,7 @@ export class HealthChecker {
     const answer = await this.#components.httpProbe.get(port, path, signal);
     if (answer.ok && answer.value >= FIRST_OK && answer.value <= LAST_OK) return PASSED;
     if (answer.ok) return failed(`GET ${path} answered ${answer.value}`);
-    const problem = signal.aborted ? `no answer within ${formatDuration(timeout)}` : answer.error;
+    const problem = signal.aborted ? `no response within ${formatDuration(timeout)}` : answer.error;
     return failed(`GET ${path}: ${problem}`);
   }
 
@@ -139,7 +139,7 @@ export class HealthChecker {
     if (exitCode === 0) return PASSED;
     const said = line === '' ? '' : `: ${line}`;
     if (signal.aborted)
-      return failed(`the command did not end within ${formatDuration(timeoutMs)}${said}`);
+      return failed(`the command did not exit within ${formatDuration(timeoutMs)}${said}`);
     if (exitCode === null) return { outcome: 'unknown', problem: `cannot be checked: ${reason}` };
     return failed(`the command ${reason}${said}`);
   }

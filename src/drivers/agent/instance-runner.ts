@@ -150,7 +150,10 @@ export class InstanceRunner {
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
       // Only another assignment can help. Until then the instance continues with the old files.
-      logger.warn({ instance: id, problem: error.message }, 'its files stay as they are');
+      logger.warn(
+        { instance: id, problem: error.message },
+        "cannot update the instance's files; keeping the old ones",
+      );
       return { type: 'filesChanged', id };
     }
     await retries.untilDone(`changing the files of ${id}`, () =>

@@ -143,7 +143,7 @@ export class NodeDevices {
     const missing = Math.max(0, count - own.length);
     const free = this.#present.filter((one) => one.kind === kind && !this.#userOf(one));
     if (free.length >= missing) return free.slice(0, missing);
-    const detail = `needs ${count} of kind ${kind}, and finds ${own.length + free.length}`;
+    const detail = `needs ${count} of kind ${kind}, but found ${own.length + free.length}`;
     throw new CodedError('device_missing', detail);
   }
 

@@ -99,7 +99,7 @@ export class NodeRuntimes {
       const { available, detail } = await runtime.detect();
       const found = available ? await this.#list(runtime) : null;
       if (found === null) continue;
-      this.#components.logger.info({ runtime: runtime.name, detail }, 'runtime has come up');
+      this.#components.logger.info({ runtime: runtime.name, detail }, 'runtime is available');
       this.#available.add(runtime.name);
       this.#listener.appeared(runtime.name, found);
     }

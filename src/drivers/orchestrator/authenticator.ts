@@ -52,7 +52,7 @@ export class Authenticator {
     const checked = this.#check(parsed.value);
     if (!checked.ok)
       return checked.error === 'token_unknown' && !driver.core.isInformed
-        ? refuseRequest('no_quorum', 'this replica has not heard of a leader since it was started')
+        ? refuseRequest('no_quorum', 'this replica has not heard from a leader since it started')
         : refuseRequest(checked.error, '');
     const found = checked.value;
     const token = { id, expiresAtMs: found.expiresAtMs };
@@ -60,7 +60,10 @@ export class Authenticator {
     if ('owner' in found) return ok({ ...this.principalOf(found.owner), token });
     if (found.role === 'admin' || found.role === 'viewer')
       return ok({ ...principalOfRole(`token ${id}`, found.role), token });
-    return refuseRequest('forbidden', `a token of role ${found.role} is for joining only`);
+    return refuseRequest(
+      'forbidden',
+      `a token with the role ${found.role} can only be used to join`,
+    );
   }
 
   principalOf(identity: Identity): Principal {

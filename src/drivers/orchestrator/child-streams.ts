@@ -36,7 +36,7 @@ export class ChildStreams {
     const { clock, newId, request } = this.#components;
     if (this.#pending.size >= limits.openStreams)
       return Promise.reject(
-        new CodedError('limit_reached', `${limits.openStreams} streams asked for at once`),
+        new CodedError('limit_reached', `${limits.openStreams} streams requested at once`),
       );
     return new Promise((resolve, reject) => {
       const id = newId();
@@ -45,7 +45,7 @@ export class ChildStreams {
         reject(
           new CodedError(
             'unavailable',
-            `${child} did not answer within ${DIAL_BACK_TIMEOUT_MS / 1000} s`,
+            `${child} did not respond within ${DIAL_BACK_TIMEOUT_MS / 1000} s`,
           ),
         );
       });

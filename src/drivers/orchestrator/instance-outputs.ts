@@ -133,7 +133,7 @@ export class InstanceOutputs {
       if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
     }
     if (!placed) throw new CodedError('not_found', `instance ${id}`);
-    const message = 'it has written nothing, or its node has deleted the output after a day';
+    const message = 'it has written nothing, or its node deleted the output after a day';
     throw new CodedError('not_found', `the output of ${id}`, [{ field: '', message }]);
   }
 }

@@ -122,7 +122,7 @@ export class JoinHandler {
     if (publicKeyFingerprint !== peer.publicKeyFingerprint)
       throw new CodedError(
         'invalid_request',
-        'the certificate request is for another key than the member has',
+        "the key in the certificate request does not match the member's key",
       );
     const certificatePem = await signer.signChild({
       csrPem,

@@ -27,7 +27,7 @@ export function checkClocks(name: string, nodeMs: number, ownMs: number): void {
   if (Math.abs(nodeMs - ownMs) > CLOCK_SKEW_MAX_MS)
     throw new CodedError(
       'clock_skew',
-      `${name} has ${timeText(nodeMs)}, the orchestrator ${timeText(ownMs)}`,
+      `the time on ${name} is ${timeText(nodeMs)}, but the orchestrator's is ${timeText(ownMs)}`,
     );
 }
 

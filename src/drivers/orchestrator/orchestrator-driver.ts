@@ -165,7 +165,7 @@ export class OrchestratorDriver {
         this.#parentLink?.open();
       } else if (!hasParentSession && this.#isSpeakingToParent) {
         this.#isSpeakingToParent = false;
-        this.#setParentState(false, 'another replica has it');
+        this.#setParentState(false, 'another replica holds the link');
         await this.#parentLink?.close();
       } else if (!isServing && this.#isServing) {
         this.#isServing = false;
@@ -315,7 +315,7 @@ export class OrchestratorDriver {
           this.#parentLink?.send(effect.message);
           break;
         case 'restartUplink':
-          logger.warn({ reason: effect.reason }, 'link to parent starts over');
+          logger.warn({ reason: effect.reason }, 'restarting the link to parent');
           this.#parentLink?.reopen(effect.reason);
           break;
         case 'continueWork':

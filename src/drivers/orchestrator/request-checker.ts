@@ -69,7 +69,7 @@ export class RequestChecker {
   /** Null: the request goes to the log. */
   answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
     if (GROWING.includes(request.type) && this.#components.isReserveLow()) {
-      const what = 'the orchestrator keeps the rest of its reserve for deletions';
+      const what = 'the remaining reserved space is kept for deletions';
       return refused({ code: 'disk_full', what, details: [] });
     }
     const { state } = this.#components.driver.core;
@@ -173,7 +173,7 @@ export class RequestChecker {
     const details = clusters.map((message) => ({ field: topology, message }));
     return refused({
       code: 'conflict',
-      what: `topology ${topology} has clusters with services of their own users; end these with --force`,
+      what: `topology ${topology} has clusters that run their own users' services; use --force to delete them`,
       details,
     });
   }
@@ -183,7 +183,11 @@ export class RequestChecker {
     const { replicas = 0 } = this.#components.driver.core.state.services.get(name) ?? {};
     if (replicas > 0) return ok({ effect: 'unchanged', name });
     if (this.#starts.take(this.#components.clock.elapsedMs())) return null;
-    return refused({ code: 'limit_reached', what: 'instances that users start', details: [] });
+    return refused({
+      code: 'limit_reached',
+      what: 'too many instances started on demand',
+      details: [],
+    });
   }
 
   /** The log does not contain the state of an instance. */
@@ -193,7 +197,7 @@ export class RequestChecker {
     if (!live || !record) return null;
     const { state } = stateOf(record, driver.core.viewContext(clock.nowMs()));
     if (state === 'RUNNING' || state === 'MIGRATING') return null;
-    const what = `instance ${instance} is not running (${state}), so it cannot move live`;
+    const what = `instance ${instance} is not running (${state}), so it cannot be live-migrated`;
     return refused({ code: 'conflict', what, details: [] });
   }
 
@@ -206,7 +210,7 @@ export class RequestChecker {
     if (children.some((child) => child.name === node && child.state === 'free'))
       return refused({
         code: 'conflict',
-        what: `${node} is a free node, which gets no work`,
+        what: `${node} is a free node, which runs no workloads`,
         details: [],
       });
     const mayExist = children.some(

@@ -100,7 +100,7 @@ export class MembershipReconciler {
       // An orchestrator of one replica logs its own address when it starts.
       const isNews = !isAlone || step.change.do !== 'setUrl';
       if (refusal === null && isNews)
-        onEvent('the members of the group have changed', { change: describe(step.change) });
+        onEvent('group membership changed', { change: describe(step.change) });
     }
     this.#isBusy = false;
     this.#reconcileLater();
@@ -113,7 +113,7 @@ export class MembershipReconciler {
 
   async #handOverTo(to: ReplicaId): Promise<void> {
     const { clock, log, onEvent } = this.#components;
-    onEvent('handing the leadership over', { to });
+    onEvent('transferring leadership', { to });
     log.transferTo(to);
     await this.#groupCondition.waitUntil(
       clock,

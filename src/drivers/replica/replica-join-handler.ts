@@ -115,7 +115,7 @@ export class ReplicaJoinHandler<Sealed> {
     if (publicKeyFingerprint !== peer.publicKeyFingerprint)
       throw new CodedError(
         'invalid_request',
-        'the certificate request is for another key than the replica has',
+        "the key in the certificate request does not match the replica's key",
       );
     return signer.issue({
       csrPem,
@@ -135,10 +135,7 @@ export class ReplicaJoinHandler<Sealed> {
     const sealed = await this.#components.signer.sealSecretsFor(peer.publicKeyPem);
     const { role } = this.#member(peer);
     if (role !== 'voter')
-      throw new CodedError(
-        'forbidden',
-        `${peer.name} is a ${role}; only voters hold the authority`,
-      );
+      throw new CodedError('forbidden', `${peer.name} is a ${role}; only voters have the CA key`);
     return sealed;
   }
 

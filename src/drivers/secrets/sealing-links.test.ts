@@ -108,7 +108,7 @@ test('a child alone can open its secrets, which are sealed once for all of its i
   downlink.send('n1', desired([sealed({ PASSWORD: 'tiger' })], 100));
   expect(JSON.stringify(sent)).not.toContain('tiger');
   expect(openOn(nodeKey)).toEqual({ PASSWORD: 'tiger' });
-  expect(() => openOn(otherKey)).toThrow('sealed for another key than this node has');
+  expect(() => openOn(otherKey)).toThrow('sealed for a different node key');
   expect([valuesOn(nodeKey), valuesOn(otherKey)]).toEqual([['tiger'], null]);
   expect(seals).toBe(1);
 });
@@ -136,7 +136,7 @@ test.each([
 ])('a child that %s gets the instance, and says why it cannot start', (_, connect, values) => {
   connect();
   downlink.send('n1', desired([values === null ? 'lost' : sealed(values)]));
-  expect(() => openOn(nodeKey)).toThrow('could not pass on the secret db');
+  expect(() => openOn(nodeKey)).toThrow('could not deliver the secret db');
   expect(valuesOn(nodeKey)).toBeNull();
 });
 

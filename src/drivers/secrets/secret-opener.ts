@@ -62,7 +62,7 @@ export class SecretOpener {
     if (lost.length > 0)
       throw new CodedError(
         'conflict',
-        `the orchestrator could not pass on the secret ${lost.join(', ')}; apply it again, or see the log of the orchestrator`,
+        `the orchestrator could not deliver the secret ${lost.join(', ')}; apply it again, or check the orchestrator's log`,
       );
     return values;
   }
@@ -77,7 +77,7 @@ export class SecretOpener {
     } catch (cause) {
       throw new CodedError(
         'node_unsuitable',
-        'its secrets are sealed for another key than this node has',
+        'its secrets were sealed for a different node key',
         [],
         cause,
       );

@@ -109,7 +109,7 @@ function admitChild(
   const peer = peerOf(request.socket);
   if (peer === null || 'refused' in peer) {
     rejections.add(
-      `certificate refused: ${peer ? peer.refused : 'none was shown'}`,
+      `certificate refused: ${peer ? peer.refused : 'none was presented'}`,
       request.socket.remoteAddress ?? 'unknown',
     );
     refuseUpgrade(socket, 'certificate_refused');

@@ -95,7 +95,7 @@ export class ParentConnection implements Subsystem {
       message,
       (text) => openText(keyPem, text),
       (text) => cipher.seal(text),
-      (error) => logger.warn({ problem: String(error) }, 'secrets of the parent cannot be opened'),
+      (error) => logger.warn({ problem: String(error) }, "cannot decrypt the parent's secrets"),
     );
   }
 

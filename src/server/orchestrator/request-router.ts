@@ -89,7 +89,7 @@ export class RequestRouter {
 
   handle(request: IncomingMessage, response: ServerResponse): void {
     this.#route(request, response).catch((error: unknown) => {
-      this.#components.onDefect(error, `${request.method} at the gate`);
+      this.#components.onDefect(error, `routing a ${request.method} request`);
       if (response.headersSent) response.destroy();
       else refuse(response, 'internal', null);
     });

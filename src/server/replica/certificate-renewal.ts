@@ -31,7 +31,7 @@ export function createCertificateRenewal({
         return identity.validity;
       },
       onFailure: (error) =>
-        logger.warn({ problem: String(error) }, 'the own certificate could not be renewed'),
+        logger.warn({ problem: String(error) }, "cannot renew this replica's certificate"),
     },
     identity.validity,
   );

@@ -31,7 +31,7 @@ describe('the options of a log in etcd', () => {
   });
 
   it.each([
-    [{ logCa: 'ca.pem' }, 'without --log'],
+    [{ logCa: 'ca.pem' }, 'require --log'],
     [{ log: 'root' }, 'expected etcd://'],
     [{ log, logCert: 'c.pem' }, '--log-cert and --log-key'],
     [{ log, logUser: 'me' }, '--log-user and --log-password-file'],
@@ -50,7 +50,7 @@ describe('the options of a log in etcd', () => {
       '"root", not "other"',
     );
     expect(() => settleLog({ address: log }, { isFirstStart: false, log: undefined })).toThrow(
-      'another --data-dir',
+      'a different --data-dir',
     );
     expect(settleLog({ address: log }, { isFirstStart: true, log: undefined })).toEqual({
       address: log,
@@ -59,9 +59,9 @@ describe('the options of a log in etcd', () => {
   });
 
   it('require an orchestrator with standing leadership', () => {
-    expect(() => checkLog({ log: { address: log } }, false)).toThrow('for orchestrators');
+    expect(() => checkLog({ log: { address: log } }, false)).toThrow('only to orchestrators');
     expect(() => checkLog({ log: { address: log }, leadership: 'on-demand' }, true)).toThrow(
-      'standing leader',
+      'always has a leader',
     );
     checkLog({ log: { address: log }, leadership: 'standing' }, true);
     checkLog({ leadership: 'on-demand' }, true);

@@ -14,11 +14,14 @@ export function checkLog(
 ): void {
   if (log === undefined) return;
   if (!isOrchestrator)
-    throw new CodedError('invalid_request', '--log is for orchestrators: a worker has none');
+    throw new CodedError(
+      'invalid_request',
+      '--log applies only to orchestrators: a worker has no log',
+    );
   if (leadership === 'on-demand')
     throw new CodedError(
       'invalid_request',
-      '--log and --leadership on-demand: with its log in etcd an orchestrator has a standing leader',
+      '--log cannot be combined with --leadership on-demand: an orchestrator with its log in etcd always has a leader',
     );
 }
 
@@ -28,7 +31,7 @@ export function checkShared(shared: string | undefined, settings: LogSettings | 
   const remedy =
     shared === undefined
       ? 'join without --log'
-      : `join with --log etcd://HOST:PORT/${shared}, as the others reach it`;
+      : `join with --log etcd://HOST:PORT/${shared}, like the other replicas`;
   throw new CodedError(
     'conflict',
     `the log of this orchestrator is ${shared === undefined ? 'its own' : 'in etcd'}: ${remedy}`,

@@ -15,7 +15,7 @@ let connections: NodeConnections;
 
 test.each([
   ['of a stranger who says nothing', () => clock.advance(limits.handshakeTimeoutMs)],
-  ['when the node stops', () => connections.close()],
+  ['when the node is stopping', () => connections.close()],
 ])('the port for other nodes closes a connection %s', async (_, end) => {
   const authority = new Authority(await makeAuthority(Date.now()));
   const identity = await authority.makeServerIdentity(['a'], Date.now());

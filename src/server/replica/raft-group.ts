@@ -95,7 +95,7 @@ export class RaftGroup implements ReplicatedGroup {
       const peer = replicaPeerOf(request.socket);
       if (peer !== null && !('refused' in peer)) return peer.id;
       onRejected(
-        `certificate refused: ${peer ? peer.refused : 'none was shown'}`,
+        `certificate refused: ${peer ? peer.refused : 'none was presented'}`,
         request.socket.remoteAddress ?? 'unknown',
       );
       refuseUpgrade(socket, 'certificate_refused');
@@ -123,7 +123,7 @@ export class RaftGroup implements ReplicatedGroup {
       return true;
     } catch (error) {
       const details = { replica: replica.name, problem: String(error) };
-      logger.info(details, 'it votes when it has copied all artifacts');
+      logger.info(details, 'it becomes a voter once it has copied all artifacts');
       return false;
     }
   }
@@ -223,7 +223,7 @@ export class RaftGroup implements ReplicatedGroup {
         onPeerReport: (replica, attachment) => {
           const report = decodeReport(attachment);
           if (report) events.emit('peerReported', replica, report);
-          else logger.warn({ replica }, 'what a replica tells of its children is not valid');
+          else logger.warn({ replica }, 'a replica sent an invalid report about its children');
         },
         onMembershipChanged: () => events.emit('peersChanged'),
         onConnectionsChanged: () => {

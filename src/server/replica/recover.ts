@@ -46,17 +46,17 @@ export async function recover(
     if (!profile?.orchestrates)
       throw new CodedError(
         'data_dir_foreign',
-        `${directory} is not that of an orchestrator's replica`,
+        `${directory} does not belong to an orchestrator replica`,
       );
     if (profile.log)
       throw new CodedError(
         'conflict',
-        `the log of ${profile.name} is in etcd: it is etcd that is recovered (docs/how-to/etcd.md)`,
+        `the log of ${profile.name} is in etcd: recover etcd instead (docs/how-to/etcd.md)`,
       );
     if ((await readCaKey(store, await readReplicaKey(store))) === null)
       throw new CodedError(
         'conflict',
-        `${profile.name} is no voter and does not hold the authority: recover from a voter's data directory`,
+        `${profile.name} is not a voter and does not have the CA key: recover from a voter's data directory`,
       );
     const storage = new LevelRaftStorage(join(dataDirectory.path, 'log'));
     try {
@@ -74,7 +74,7 @@ export async function recover(
       if (init.confirmed !== profile.name)
         throw new CodedError(
           'invalid_request',
-          `--confirm ${init.confirmed}: this data directory is ${profile.name}'s`,
+          `--confirm ${init.confirmed}: this data directory belongs to ${profile.name}`,
         );
       await removeOthers(storage, restored, { profile, membership, lastIndex, nowMs: init.nowMs });
       await writeProfile(store, withoutOthers(profile));
@@ -140,7 +140,7 @@ async function removeOthers(
   const own =
     context.membership.find((replica) => replica.id === id) ??
     groupOf(context.profile).find((replica) => replica.id === id);
-  if (!own) throw new CodedError('data_dir_corrupt', 'the log does not know this replica');
+  if (!own) throw new CodedError('data_dir_corrupt', 'this replica is not listed in the log');
   const term = hard.term + 1;
   const command = {
     ...({ type: 'recovered', id, name } as const),

@@ -107,7 +107,7 @@ export class ReplicaIdentity {
     if (identity.#issued === null && identity.#authority === null)
       throw new CodedError(
         'data_dir_corrupt',
-        `${CERTIFICATE} is missing, and no authority is here to sign another`,
+        `${CERTIFICATE} is missing, and this replica has no CA key to issue a new one`,
       );
     if (identity.#authority !== null && !identity.#isFresh(nowMs)) await identity.renew(nowMs);
     return identity;
@@ -138,7 +138,7 @@ export class ReplicaIdentity {
   /** Throws `unavailable` if this replica does not hold the authority. */
   get signer(): Authority {
     if (this.#authority) return this.#authority;
-    throw new CodedError('unavailable', 'this replica does not hold the authority; voters do');
+    throw new CodedError('unavailable', 'this replica does not have the CA key; only voters do');
   }
 
   /** Seals the secrets of services. Null if this replica does not hold the authority. */
@@ -195,7 +195,7 @@ export class ReplicaIdentity {
     const issued = this.#authority
       ? await issueCertificates(this.#authority, own)
       : await (
-          askVoter ?? (() => Promise.reject(new CodedError('unavailable', 'no voter can be asked')))
+          askVoter ?? (() => Promise.reject(new CodedError('unavailable', 'no voter is reachable')))
         )(request);
     checkNotExpired(issued.nodeCertificatePem, nowMs);
     await storeCertificates(this.#store, issued);
@@ -205,7 +205,7 @@ export class ReplicaIdentity {
   /** For a new voter: the key of the authority, and the orchestrator's identity at its parent. */
   async sealSecretsFor(publicKeyPem: string): Promise<SealedSecrets> {
     if (this.#caKeyPem === null)
-      throw new CodedError('unavailable', 'this replica does not hold the authority; voters do');
+      throw new CodedError('unavailable', 'this replica does not have the CA key; only voters do');
     const secrets: Secrets = {
       caKeyPem: this.#caKeyPem,
       parent: await readParentIdentity(this.#store),

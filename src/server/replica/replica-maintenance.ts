@@ -104,7 +104,7 @@ export class ReplicaMaintenance implements Subsystem {
 
   #logOnce(problem: string): void {
     if (problem !== this.#loggedProblem)
-      this.#components.logger.warn({ problem }, 'a duty towards the other replicas waits');
+      this.#components.logger.warn({ problem }, 'replica maintenance is delayed');
     this.#loggedProblem = problem;
   }
 
@@ -144,13 +144,13 @@ export class ReplicaMaintenance implements Subsystem {
       const secrets = await this.#askVoters('/v1/replicas/secrets', undefined, sealedSchema);
       await identity.takeSecrets(secrets);
       await parent.start();
-      logger.info({}, 'this replica holds the authority now: it signs for members');
+      logger.info({}, 'this replica now has the CA key and can issue certificates');
       await identity.renew(clock.nowMs()); // for a certificate that does not expire
       port.server.replaceIdentity(identity.replica);
     }
     if (this.#hasNeedlessSecrets() && (await this.#doesAnotherVoterHoldSecrets())) {
       await identity.dropSecrets();
-      logger.info({}, 'this replica is no voter any more: it has dropped the authority');
+      logger.info({}, 'this replica is no longer a voter and has discarded the CA key');
     }
     if (this.#isAnnouncementDue()) await this.#announce();
   }
@@ -196,10 +196,7 @@ export class ReplicaMaintenance implements Subsystem {
     body: unknown,
     schema: T,
   ): Promise<z.output<T>> {
-    let problem: unknown = new CodedError(
-      'unavailable',
-      'there is no other voter that could be asked',
-    );
+    let problem: unknown = new CodedError('unavailable', 'no other voter is reachable');
     for (const voter of this.#components.group.otherVoters) {
       try {
         return z.parse(schema, await this.#ask(voter, path, body));

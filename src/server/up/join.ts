@@ -92,6 +92,6 @@ function idOf(token: string): string {
 
 function tokenMissing(url: string, role: string): CodedError {
   return new CodedError('invalid_request', `joining ${url} needs a token`, [
-    { field: '--token-file', message: `make one there: tendril token create --role ${role}` },
+    { field: '--token-file', message: `create one there: tendril token create --role ${role}` },
   ]);
 }

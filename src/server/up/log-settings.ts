@@ -41,10 +41,7 @@ export function parseLogFlags(flags: LogFlags): LogSettings | undefined {
   );
   if (address === undefined) {
     if (details.length > 0)
-      throw new CodedError(
-        'invalid_request',
-        'how to reach a log says nothing without --log etcd://...',
-      );
+      throw new CodedError('invalid_request', 'the etcd connection flags require --log etcd://...');
     return undefined;
   }
   const { secure } = parseEtcdAddress(address);
@@ -54,9 +51,12 @@ export function parseLogFlags(flags: LogFlags): LogSettings | undefined {
   ] as const;
   for (const [one, first, other, second] of pairs)
     if ((first === undefined) !== (second === undefined))
-      throw new CodedError('invalid_request', `${one} and ${other} go together`);
+      throw new CodedError('invalid_request', `${one} and ${other} must be used together`);
   if (!secure && (files.ca !== undefined || files.certificate !== undefined))
-    throw new CodedError('invalid_request', `--log ${address} is without TLS: etcds:// is with it`);
+    throw new CodedError(
+      'invalid_request',
+      `--log ${address} does not use TLS: use etcds:// for TLS`,
+    );
   return {
     address,
     ...Object.fromEntries(
@@ -74,7 +74,7 @@ export function settleLog(
   if (stored.log === undefined)
     throw new CodedError(
       'conflict',
-      'this data directory has its log in it; one in etcd needs another --data-dir',
+      'this data directory already contains a log; to keep the log in etcd, use a different --data-dir',
     );
   const storedName = parseEtcdAddress(stored.log.address).name;
   const { name } = parseEtcdAddress(requested.address);

@@ -99,11 +99,14 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
   await untilAborted(stopped.signal);
   if (failure !== null) {
     // Closing may fail for the same reason, usually the disk, so this comes first.
-    logger.error({ problem: (failure as Error).message }, 'cannot go on; instances keep running');
+    logger.error(
+      { problem: (failure as Error).message },
+      'cannot continue; instances keep running',
+    );
     await node.close().catch(() => undefined);
     throw failure;
   }
-  logger.info({}, 'going down; instances keep running');
+  logger.info({}, 'shutting down; instances keep running');
   await node.close();
   if (!shell.interrupted.aborted) replaceProcess();
   throw new Exit('ok');

@@ -263,7 +263,7 @@ function refuseToken(address: string, flag: string): string {
   if (!parseToken(address).ok) return address;
   throw new CodedError(
     'invalid_request',
-    `${flag} takes an address such as https://HOST:7443; give the token with --token-file`,
+    `${flag} takes an address such as https://HOST:7443; pass the token with --token-file`,
   );
 }
 

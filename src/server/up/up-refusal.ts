@@ -38,7 +38,7 @@ export function observeRefusals(
             if (isRefused && !wasRefused)
               logger.error(
                 { problem: reason },
-                'the orchestrator refuses this node: it gets no work',
+                'the orchestrator rejects this node, so it gets no work',
               );
             wasRefused = isRefused;
             // A follower has not decided anything. The uplink tries the next replica at once.

@@ -29,7 +29,7 @@ export function describeNode({
     lines.push(`  ${name} is up: ${role}${andWorker}.`, `  API         ${api.url}`);
   } else if (isRefused)
     lines.push(
-      `  ${name} is not a member of ${parent?.name} any more and gets no work: see the error above.`,
+      `  ${name} is no longer a member of ${parent?.name} and gets no work: see the error above.`,
     );
   else {
     const role = parent?.isFree ? 'free node' : 'worker';
@@ -88,10 +88,7 @@ export async function writeContext(
     return name;
   } catch (error) {
     const details = error instanceof CodedError ? error.details.map(({ message }) => message) : [];
-    logger.warn(
-      { problem: (error as Error).message, details },
-      'the context for the CLI could not be written',
-    );
+    logger.warn({ problem: (error as Error).message, details }, 'cannot write the CLI context');
     return '';
   }
 }

@@ -41,7 +41,7 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
     const profile = await updateProfile({ store, clock }, options, stored);
     const logger = context.loggerOf(profile.name);
     const problem = tokenProblem(options);
-    if (problem !== null) logger.warn({ problem }, 'the token is not used');
+    if (problem !== null) logger.warn({ problem }, 'ignoring the token');
     const { stop, ...parts } = await runNode(
       { store, clock, logger },
       {

@@ -101,13 +101,13 @@ export async function updateProfile(
   if (isReplica && stored && !stored.group)
     throw new CodedError(
       'conflict',
-      'this data directory is that of another orchestrator; a replica needs another --data-dir',
+      'this data directory belongs to another orchestrator; a replica needs a different --data-dir',
     );
   const token = await findToken(options, stored);
   const url = options.join ?? options.parent;
   const parent = stored?.parent ?? null;
   if (parent && url !== undefined && url !== parent.url && token === undefined)
-    throw new CodedError('conflict', `this node has joined ${parent.url}`);
+    throw new CodedError('conflict', `this node has already joined ${parent.url}`);
   const base = mergeSettings(options, stored, {
     orchestrates,
     uid: stored?.uid ?? (await newUid(store, isReplica)),
@@ -139,7 +139,7 @@ function checkOptions(options: UpOptions, stored: Profile | null): void {
   if (options.join !== undefined && options.parent !== undefined)
     throw new CodedError(
       'invalid_request',
-      '--join makes a worker, --parent a cluster: give one of them',
+      '--join starts a worker and --parent starts a cluster: use only one of them',
     );
   // A new node would become a root. An existing node has to start, also with its old flags.
   const problem = tokenProblem(options);
@@ -148,23 +148,20 @@ function checkOptions(options: UpOptions, stored: Profile | null): void {
   if (!isName(name))
     throw new CodedError(
       'invalid_request',
-      `--name ${name}: a name has lower-case letters, digits and "-"`,
+      `--name ${name}: a name may contain only lower-case letters, digits and "-"`,
     );
   if (stored && name !== stored.name)
     throw new CodedError(
       'conflict',
-      `this data directory belongs to ${stored.name}; another name needs another --data-dir`,
+      `this data directory belongs to ${stored.name}; a different name needs a different --data-dir`,
     );
   if (options.role !== undefined && options.join === undefined && !stored?.orchestrates)
-    throw new CodedError(
-      'invalid_request',
-      '--role says as what to join: it needs --join URL and a token',
-    );
+    throw new CodedError('invalid_request', '--role requires --join URL and a token');
   const isFirstReplica = stored?.orchestrates === true && !stored.group;
   if (isFirstReplica && options.join !== undefined && options.role === undefined)
     throw new CodedError(
       'conflict',
-      'this data directory is that of an orchestrator; a worker needs another --data-dir',
+      'this data directory belongs to an orchestrator; a worker needs a different --data-dir',
     );
 }
 

@@ -332,7 +332,7 @@ async function openPositionFile(logger: Logger, path: string): Promise<PositionF
 async function openProbe(logger: Logger): Promise<LatencyProbe> {
   const { openLatencyProbe } = await import('../../services/self-organising/node/latency-probe.ts');
   const { detail, probe } = await openLatencyProbe();
-  logger.info({ by: detail }, 'measures the users of self-organising services');
+  logger.info({ by: detail }, 'measuring the users of self-organising services');
   return probe;
 }
 

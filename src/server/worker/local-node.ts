@@ -163,12 +163,12 @@ export class LocalNode implements Subsystem {
     if (parent === null) return; // instances keep running until a replica is known
     if (parent.id === self) {
       this.#remote = null;
-      this.#uplink.switchTo(this.#localUplink, 'its own replica serves now');
+      this.#uplink.switchTo(this.#localUplink, 'switched to its own replica');
       return;
     }
     const url = group.dialUrl(parent);
     if (this.#remote?.url !== url) this.#remote = { url, uplink: this.#createUplink(url) };
-    this.#uplink.switchTo(this.#remote.uplink, `${parent.name} serves now`);
+    this.#uplink.switchTo(this.#remote.uplink, `switched to ${parent.name}`);
   }
 
   /** Also its own replica is reached over TLS. */

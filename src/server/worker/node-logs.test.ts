@@ -44,5 +44,5 @@ it('reading fails for other reasons, and when the node stops', async () => {
   await expect(read(logsOf(new CodedError('unavailable', 'disk')), false)).rejects.toThrow('disk');
   const logs = logsOf('some');
   logs.close();
-  await expect(read(logs, true)).rejects.toThrow('the node stops');
+  await expect(read(logs, true)).rejects.toThrow('the node is stopping');
 });

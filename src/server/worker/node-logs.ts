@@ -50,7 +50,7 @@ export class NodeLogs {
     for (let name = agent.core.runtimeOf(id); name; name = agent.core.runtimeOf(id)) {
       const hasStarted = yield* readIfStarted(agent.runtime(name).logs(id, query));
       // After a regular end, the reader would take the instance for removed, and not come back.
-      if (this.#isClosed) throw new CodedError('unavailable', 'the node stops');
+      if (this.#isClosed) throw new CodedError('unavailable', 'the node is stopping');
       if (hasStarted || !query.follow || query.signal.aborted) return;
       await sleep(clock, START_POLL_MS, query.signal);
     }

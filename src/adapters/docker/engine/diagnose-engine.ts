@@ -21,7 +21,8 @@ export async function diagnoseEngine(env: Variables): Promise<EngineDiagnosis> {
   if (!socket.ok)
     return {
       finding: socket.error,
-      advice: 'The engine must run on this machine. Unset DOCKER_HOST, or name its socket.',
+      advice:
+        'The engine must run on this machine. Unset DOCKER_HOST, or point it at a local socket.',
     };
   const path = socket.value;
   const place = env.DOCKER_HOST ? `${path} (DOCKER_HOST)` : path;
@@ -46,12 +47,14 @@ function explainSilence(place: string, cause: unknown, other?: string): EngineDi
   if (code === 'EACCES')
     return {
       finding: `this user cannot access ${place}`,
-      advice: 'Run tendril as root, or add the user to the group docker and log in again.',
+      advice: 'Run tendril as root, or add the user to the docker group and log in again.',
     };
   const finding =
-    code === 'ENOENT' ? `there is no socket ${place}` : `no container engine answers at ${place}`;
+    code === 'ENOENT'
+      ? `there is no socket ${place}`
+      : `no container engine is responding at ${place}`;
   if (other !== undefined)
-    return { finding, advice: `There is another socket. Set DOCKER_HOST=unix://${other}` };
+    return { finding, advice: `Found a different socket. Set DOCKER_HOST=unix://${other}` };
   const advice = 'To run containers, start Docker, or Podman: systemctl enable --now podman.socket';
   return { finding, advice };
 }

@@ -109,7 +109,7 @@ export class EngineHttp {
     const why = cause instanceof Error ? cause.message : String(cause);
     return new CodedError(
       'unavailable',
-      `the container engine at ${this.socketPath} does not answer (${why})`,
+      `the container engine at ${this.socketPath} is not responding (${why})`,
       [],
       cause,
     );
@@ -137,7 +137,7 @@ async function readBounded(response: IncomingMessage): Promise<string> {
     return (await readBody(response, limits.responseBodyBytes)).toString();
   } catch (error) {
     if (!(error instanceof BodyTooLarge)) throw error;
-    throw new CodedError('runtime_failed', 'the container engine answers without end');
+    throw new CodedError('runtime_failed', "the container engine's response is too large");
   }
 }
 
@@ -147,17 +147,14 @@ export function parseReply<T extends z.ZodMiniType>(schema: T, text: string): z.
   try {
     json = JSON.parse(text);
   } catch {
-    throw new CodedError(
-      'runtime_failed',
-      'the container engine answers with something that is not JSON',
-    );
+    throw new CodedError('runtime_failed', "the container engine's response is not JSON");
   }
   const parsed = schema.safeParse(json);
   if (parsed.success) return parsed.data;
   const issue = parsed.error.issues[0];
   throw new CodedError(
     'runtime_failed',
-    `the container engine's answer has a wrong ${issue?.path.join('.')}: ${issue?.message}`,
+    `invalid ${issue?.path.join('.')} in the container engine's response: ${issue?.message}`,
   );
 }
 
@@ -198,7 +195,7 @@ export async function* jsonLines<T extends z.ZodMiniType>(
     }
     rest = rest.slice(start);
     if (rest.length > limits.responseBodyBytes)
-      throw new CodedError('runtime_failed', 'the container engine sends a line without end');
+      throw new CodedError('runtime_failed', 'the container engine sent a line that is too long');
   }
   if (rest.trim() !== '') yield parseReply(schema, rest);
 }

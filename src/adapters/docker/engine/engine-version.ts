@@ -27,12 +27,12 @@ export function chooseVersion(answer: z.output<typeof versionSchema>): EngineVer
   if (isOlder(newest, OLDEST_API))
     throw new CodedError(
       'runtime_missing',
-      `${name} speaks API ${answer.ApiVersion}, Tendril needs ${OLDEST_API.join('.')} or later`,
+      `${name} supports API ${answer.ApiVersion}, but Tendril needs ${OLDEST_API.join('.')} or later`,
     );
   if (isOlder(NEWEST_API, oldest))
     throw new CodedError(
       'runtime_missing',
-      `${name} speaks no API before ${answer.MinAPIVersion}, Tendril knows ${NEWEST_API.join('.')}`,
+      `${name} requires API ${answer.MinAPIVersion} or later, but Tendril supports ${NEWEST_API.join('.')}`,
     );
   return { name, isPodman, api: (isOlder(newest, NEWEST_API) ? newest : NEWEST_API).join('.') };
 }

@@ -92,7 +92,7 @@ export class Cgroups {
     const controllers = sites.flatMap((site) => site.controllers).sort();
     this.detail =
       controllers.length === 0
-        ? 'no limits, as no control group can be written'
+        ? 'no limits, because no control group is writable'
         : `${controllers.reverse().join(' and ')} limited by cgroup v${sites[0]?.version}`;
   }
 

@@ -36,8 +36,8 @@ describe('as another user', () => {
   });
 
   it.each([
-    ['closed/tool', 'may not be reached by guest'],
-    ['open/link', 'may not be reached by guest'],
+    ['closed/tool', 'is not accessible by guest'],
+    ['open/link', 'is not accessible by guest'],
     ['open/private', 'not executable by guest'],
   ])('refuses %s: %s', (path, reason) => {
     expect(() => findExecutable(join(base, path), '', '/', guest)).toThrow(reason);
@@ -55,7 +55,7 @@ describe.each([
     ['./open/loop', 'not found'],
     ['/etc/passwd/x', 'not found'],
     ['', 'not a file'],
-    ['while true; do sleep 1; done', 'a shell line is written as'],
+    ['while true; do sleep 1; done', 'write a shell command as'],
   ])('%.20s', (command, reason) => {
     for (const path of ['/usr/bin', `${base}:/no\0where:${'y'.repeat(300)}`]) {
       const looking = () => findExecutable(command, path, base, by);

@@ -52,13 +52,13 @@ export function findExecutable(
       return candidate;
     refusal =
       found === 'out of reach'
-        ? `may not be reached${byUser(view)}`
+        ? `is not accessible${byUser(view)}`
         : found.isFile()
           ? `not executable${byUser(view)}`
           : 'not a file';
   }
   const where = command.includes('/') ? '' : ' in the PATH of the node';
-  const hint = command.includes(' ') ? '; a shell line is written as ["sh", "-c", "..."]' : '';
+  const hint = command.includes(' ') ? '; write a shell command as ["sh", "-c", "..."]' : '';
   const name = command.length <= SHOWN_LENGTH ? command : `${command.slice(0, SHOWN_LENGTH)}...`;
   throw new CodedError('command_not_found', `${name}: ${refusal}${where}${hint}`);
 }
@@ -69,7 +69,7 @@ function checkWorkingDir(workingDir: string, view: FileView): void {
   if (found === null || (found !== 'out of reach' && !found.isDirectory()))
     throw new CodedError('command_not_found', `${what} does not exist`);
   if (found === 'out of reach' || !mayExecute(workingDir, found, view))
-    throw new CodedError('command_not_found', `${what} may not be entered${byUser(view)}`);
+    throw new CodedError('command_not_found', `${what} is not accessible${byUser(view)}`);
 }
 
 /** Omits generated user ids: they change with every attempt, and the reason must stay the same. */
@@ -105,7 +105,7 @@ function walk(path: string, { hostPath }: FileView, user: ServiceUser): Stats | 
     const next = join(at, name);
     const found = lstatSync(hostPath(next));
     if (found.isSymbolicLink()) {
-      if (++links > LINKS_MAX) throw new Error('links in a circle');
+      if (++links > LINKS_MAX) throw new Error('too many levels of symbolic links');
       names = [...namesOf(resolve(at, readlinkSync(hostPath(next)))), ...rest];
       at = '/';
       stats = lstatSync(at);

@@ -284,7 +284,7 @@ describe('refused, with the reason', () => {
       'a working directory out of reach',
       { workingDir: '/root' },
       'command_not_found',
-      'may not be entered by',
+      'is not accessible by',
     ],
   ])('%s', async (_, more, code, reason) => {
     await expect(start('a-1', 'true', more)).rejects.toMatchObject({
@@ -302,7 +302,7 @@ it('refuses a program that its user cannot reach, with that reason', async () =>
     const program = join(closed, 'program');
     writeFileSync(program, '#!/bin/sh\n', { mode: 0o755 });
     await expect(start('a-1', '', { command: [program] })).rejects.toThrow(
-      `${program}: may not be reached by the instance's own user`,
+      `${program}: is not accessible by the instance's own user`,
     );
   } finally {
     await rm(closed, { recursive: true });

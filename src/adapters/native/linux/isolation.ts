@@ -57,11 +57,11 @@ export async function detectProtection(): Promise<Protection> {
     if (obstacle !== null)
       return {
         kind: 'unprotected',
-        detail: `${obstacle}: services outside containers can read all that tendril can, its keys included`,
+        detail: `${obstacle}: services outside containers can read everything that tendril can, including its keys`,
       };
     const [program = '', ...words] = [...wordsToBecome(probeUser()), '/bin/sh', '-c', ':'];
     await promisify(execFile)(program, words, { env: { LC_ALL: 'C' }, timeout: TOOL_TIMEOUT_MS });
-    return { kind: 'isolated', detail: 'each instance under a user id of its own' };
+    return { kind: 'isolated', detail: 'each instance runs under its own user ID' };
   } catch (error) {
     if (error instanceof CodedError) return { kind: 'unable', detail: error.message };
     const output = String((error as { stderr?: unknown }).stderr ?? error)
@@ -69,7 +69,7 @@ export async function detectProtection(): Promise<Protection> {
       .split('\n', 1)[0];
     return {
       kind: 'unable',
-      detail: `setpriv of util-linux is needed, and this one does not do it: ${output}`,
+      detail: `setpriv from util-linux is required, and the installed one does not work: ${output}`,
     };
   }
 }
@@ -128,7 +128,7 @@ export class Isolation {
     if (obstacle === null && !this.#init.isOptional)
       throw new CodedError(
         'node_unsuitable',
-        'spec.isolation: this node runs no instance as tendril itself; allow it there with `tendril up --isolation optional`',
+        "spec.isolation: this node does not run instances as tendril's user; allow it there with `tendril up --isolation optional`",
       );
     if (obstacle !== null && name !== undefined && namedUser(name).uid !== process.getuid?.())
       throw new CodedError(
@@ -315,7 +315,7 @@ async function findObstacle(): Promise<string | null> {
     /^CapEff:\s*([0-9a-f]+)$/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '0';
   if (((BigInt(`0x${effective}`) >> CAP_SYS_ADMIN) & 1n) === 0n)
     return 'tendril runs without the capability CAP_SYS_ADMIN';
-  if (idRange() === null) return 'tendril runs in a container that has no user ids to spare';
+  if (idRange() === null) return 'tendril runs in a container that has no spare user IDs';
   try {
     closeSync(await openNamespace(findTools(), [{ source: '/', target: '/' }]));
     return null;
@@ -326,7 +326,7 @@ async function findObstacle(): Promise<string | null> {
         (error as Error).message,
       )
     )
-      return 'tendril may not mount anything here';
+      return 'tendril is not permitted to mount file systems here';
     throw error;
   }
 }

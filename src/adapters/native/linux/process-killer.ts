@@ -64,7 +64,7 @@ export class ProcessKiller {
         members.length === 0 && (run === null || hasEnded(run)) && removeCgroups(scope.cgroups)
       );
     });
-    if (!isGone) throw new CodedError('runtime_failed', `${id} does not end, even when killed`);
+    if (!isGone) throw new CodedError('runtime_failed', `${id} did not exit after SIGKILL`);
   }
 
   /**

@@ -87,7 +87,7 @@ export function claimId(owner: string, earlier: number): number {
   }
   throw new CodedError(
     'limit_reached',
-    `all ${count - 1} user ids for instances are taken on this machine`,
+    `all ${count - 1} user IDs for instances are in use on this machine`,
   );
 }
 
@@ -120,7 +120,7 @@ export function namedUser(
   if (Number(uid) === 0)
     throw new CodedError(
       'node_unsuitable',
-      `spec.user: ${name} is root on the node; name another user`,
+      `spec.user: ${name} is root on the node; choose a different user`,
     );
   const groups = entriesOf(group).flatMap(([, , id, members]) =>
     members?.split(',').includes(name) ? [Number(id)] : [],

@@ -68,7 +68,7 @@ export async function inspectKernel(
     return { isLinux: false, neededBytes: 0 };
   throw new CodedError(
     'invalid_manifest',
-    'spec.kernel: the file is no kernel for x86-64; expected Linux, ELF or Multiboot',
+    'spec.kernel: the file is not an x86-64 kernel; expected Linux, ELF or Multiboot',
   );
 }
 
@@ -82,13 +82,13 @@ export async function inspectDisk(path: string): Promise<DiskImage> {
   if (isQcow2 && (hasDataFile || header.readBigUInt64BE(QCOW2.backingFile) !== 0n))
     throw new CodedError(
       'invalid_manifest',
-      'spec.disk: the image refers to another file; make it complete with `qemu-img convert`',
+      'spec.disk: the image refers to another file; flatten it with `qemu-img convert`',
     );
   const bytes = isQcow2 ? Number(header.readBigUInt64BE(QCOW2.size)) : size;
   if (bytes > limits.vmDiskBytes)
     throw new CodedError(
       'invalid_manifest',
-      `spec.disk: the disk has more than ${limits.vmDiskBytes / 2 ** 40} TiB`,
+      `spec.disk: the disk is larger than ${limits.vmDiskBytes / 2 ** 40} TiB`,
     );
   const format = isQcow2 ? 'qcow2' : 'raw';
   return { format, bytes: Math.ceil(bytes / SECTOR_BYTES) * SECTOR_BYTES };

@@ -40,13 +40,14 @@ export async function tryKvm(
   user: ServiceUser | null,
 ): Promise<KvmAccess> {
   const unusable = (reason: string) => ({ isUsable: false, reason }) as const;
-  if (architecture !== nodeArchitecture()) return unusable('the guest has another architecture');
+  if (architecture !== nodeArchitecture())
+    return unusable('the guest has a different architecture');
   const device = statSync(DEVICE, { throwIfNoEntry: false });
   if (device === undefined) return unusable(`${DEVICE} does not exist`);
   const needsGroup = user !== null && (device.mode & OTHERS_READ_WRITE) !== OTHERS_READ_WRITE;
   // The group of root would open many other files.
   if (needsGroup && (device.gid === 0 || (device.mode & GROUP_READ_WRITE) !== GROUP_READ_WRITE))
-    return unusable(`${DEVICE} needs the mode 660 and a group of its own, such as kvm`);
+    return unusable(`${DEVICE} needs mode 660 and a dedicated group, such as kvm`);
   const groups = needsGroup ? [device.gid] : [];
   const { args, input } = TRIALS[architecture];
   const [program = '', ...words] = [
@@ -59,5 +60,5 @@ export async function tryKvm(
   });
   trial.stdin?.on('error', () => undefined).end(input);
   const [code] = await once(trial, 'exit').catch(() => [null]);
-  return code === 0 ? { isUsable: true, groups } : unusable(`${DEVICE} runs no guest`);
+  return code === 0 ? { isUsable: true, groups } : unusable(`${DEVICE} cannot run a guest`);
 }

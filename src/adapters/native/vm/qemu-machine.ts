@@ -301,7 +301,7 @@ export class QemuMachine {
   ): Promise<Answer<Query>> {
     const { data } = answers[query].safeParse(await this.#qmp.execute(query, parameters));
     if (data === undefined)
-      throw new CodedError('runtime_failed', `QEMU: ${query}: invalid answer`);
+      throw new CodedError('runtime_failed', `QEMU: ${query}: invalid response`);
     return data as Answer<Query>;
   }
 }

@@ -122,7 +122,7 @@ export class QmpClient {
   }
 }
 
-const CLOSED: QmpMessage = { error: { desc: 'the connection has ended' } };
+const CLOSED: QmpMessage = { error: { desc: 'the connection was closed' } };
 const LATE: QmpMessage = { error: { desc: 'no answer' } };
 
 /**
@@ -135,9 +135,9 @@ export function openSocket(path: string): number {
     file = openSync(path, O_PATH | constants.O_NOFOLLOW);
     const stats = fstatSync(file);
     if (stats.isSocket() && stats.uid === statSync(dirname(path)).uid) return file;
-    throw new Error(`${path} is no socket of the instance`);
+    throw new Error(`${path} is not a socket of the instance`);
   } catch (error) {
     if (file !== undefined) closeSync(file);
-    throw new CodedError('runtime_failed', 'QEMU has no socket for commands', [], error);
+    throw new CodedError('runtime_failed', 'QEMU has no control socket', [], error);
   }
 }

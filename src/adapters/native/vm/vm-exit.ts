@@ -73,7 +73,7 @@ function findCrash(own: string): string | null {
   const output = readTail(join(own, LOG_FILE), Number(readTail(join(own, LOG_START_FILE))));
   const message = /Kernel panic - not syncing: ([ -~]{1,120})/.exec(output)?.[1];
   if (message !== undefined) return `kernel panic: ${message}`;
-  return cause === 'panic' ? 'kernel panic' : 'the guest has crashed, has rebooted, or cannot boot';
+  return cause === 'panic' ? 'kernel panic' : 'the guest crashed, rebooted or cannot boot';
 }
 
 /** The end of a file, but nothing before `start`. Empty if the file cannot be read. */

@@ -136,9 +136,9 @@ function compile({ fs }: NodeModules, path: string): object | string {
   const target = 'build it for WASI preview 1 (wasm32-wasip1)';
   try {
     const bytes = fs.readFileSync(path);
-    if (bytes.toString('latin1', 0, 4) !== '\0asm') return `it is no WebAssembly; ${target}`;
+    if (bytes.toString('latin1', 0, 4) !== '\0asm') return `it is not WebAssembly; ${target}`;
     // The field `layer` of the component model's binary format.
-    if (bytes[6] === 1) return `it is a component, as for WASI preview 2; ${target}`;
+    if (bytes[6] === 1) return `it is a component (WASI preview 2); ${target}`;
     const module = new WebAssembly.Module(bytes);
     const foreign = WebAssembly.Module.imports(module).find(
       (entry) => entry.module !== 'wasi_snapshot_preview1',
@@ -147,7 +147,7 @@ function compile({ fs }: NodeModules, path: string): object | string {
       return `it imports ${foreign.module}.${foreign.name}, which is not WASI; ${target}`;
     const exported = WebAssembly.Module.exports(module).map(({ kind, name }) => `${kind} ${name}`);
     const missing = ['function _start', 'memory memory'].find((one) => !exported.includes(one));
-    return missing ? `it is no program with _start and memory; ${target}` : module;
+    return missing ? `it does not export _start and memory; ${target}` : module;
   } catch (error) {
     return String(error);
   }

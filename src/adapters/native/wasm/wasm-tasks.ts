@@ -240,7 +240,7 @@ function exitAfterRunner({ folders }: WasmTask, exit: RuntimeExit): RuntimeExit 
   const written = readExitCode(folders);
   if (written !== null) return exitWith(written);
   // With 0, the runner has lost its connection before the task arrived.
-  if (!exit.exitCode) return { exitCode: null, reason: 'its process has ended without a result' };
+  if (!exit.exitCode) return { exitCode: null, reason: 'its process exited without a result' };
   writeExitCode(folders, exit.exitCode);
   return exit;
 }

@@ -55,7 +55,7 @@ export function contentsRules<Spec extends ForNodes>({
       if (isForNodes && !wasForNodes && countForNodes(state) >= limits.nodeConfigs)
         return refused({
           code: 'limit_reached',
-          what: `${limits.nodeConfigs} configs and secrets for nodes in one orchestrator`,
+          what: `${limits.nodeConfigs} node configs and secrets in one orchestrator`,
           details: [],
         });
       const record: ResourceRecord = {

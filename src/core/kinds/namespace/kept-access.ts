@@ -28,7 +28,7 @@ export function warnOfKeptAccess(
     const wasAllowed = (one: HostAccess) => beyondAllowance([one], before).length === 0;
     const kept = beyondAllowance(access, allow).filter(wasAllowed).map(describeHostAccess);
     if (kept.length > 0)
-      changes.event(subject, `keeps ${kept.join(', ')}: no longer allowed`, 'warning');
+      changes.event(subject, `still uses ${kept.join(', ')}: no longer allowed`, 'warning');
   };
   for (const { generation, key, owner, specs } of state.services.values())
     if (owner === 'user' && namespaceOf(key) === namespace)

@@ -30,5 +30,8 @@ export function refuseBound(what: string, bindings: readonly string[]) {
 
 function refuseBuiltIn(name: string) {
   if (!Object.hasOwn(BUILT_IN_ROLES, name)) return null;
-  return refuseRequest('conflict', `role ${name} is built in; declare a role with another name`);
+  return refuseRequest(
+    'conflict',
+    `role ${name} is built in; declare a role with a different name`,
+  );
 }

@@ -12,11 +12,14 @@ const valueSchema = z
   .string({
     error: ({ input }) =>
       input === null
-        ? 'has no value, because tendril never shows the values of a secret; write the value, or take the secret out of the file'
-        : 'expected text; put the value into quotes',
+        ? 'has no value, because tendril never shows secret values; add the value, or remove the secret from the file'
+        : 'expected a string; put the value in quotes',
   })
   .check(
-    z.refine((text) => !text.includes('\0'), 'has a NUL character, which no program can be given'),
+    z.refine(
+      (text) => !text.includes('\0'),
+      'contains a NUL character, which cannot be passed to a program',
+    ),
   );
 
 export const secretSpecSchema = z.strictObject({

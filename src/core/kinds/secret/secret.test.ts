@@ -157,7 +157,7 @@ describe('the view of a secret', () => {
 
   test('is no manifest: the error says what to do', () => {
     expect(secretSpecSchema.safeParse({ data: { PASSWORD: null } }).error?.issues).toMatchObject([
-      { path: ['data', 'PASSWORD'], message: expect.stringContaining('write the value') },
+      { path: ['data', 'PASSWORD'], message: expect.stringContaining('add the value') },
     ]);
   });
 
@@ -174,7 +174,7 @@ describe('the view of a secret', () => {
 });
 
 test.each([
-  [{ PIN: 1234 }, 'put the value into quotes'],
+  [{ PIN: 1234 }, 'put the value in quotes'],
   [{ PIN: '12\u000034' }, 'NUL'],
   [{ PIN: '1234'.repeat(2 ** 14 + 1) }, 'at most 65536 characters'],
   [{}, 'expected 1 to 256 values'],

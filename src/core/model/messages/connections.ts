@@ -58,7 +58,9 @@ export const TARGET_CHOICES = ['any', 'round-robin', 'nearest'] as const;
 export type TargetChoice = (typeof TARGET_CHOICES)[number];
 
 /** Lets connections to a `per-cluster` or `per-node` service leave their site (ADR 0052). */
-export const connectionScopeSchema = z.optional(z.literal('anywhere', 'anywhere, or leave it out'));
+export const connectionScopeSchema = z.optional(
+  z.literal('anywhere', 'anywhere, or omit the field'),
+);
 export type ConnectionScope = z.output<typeof connectionScopeSchema>;
 
 /** Errors that cross a tunnel unchanged, and are not retried. All others become `unavailable`. */

@@ -8,7 +8,10 @@ import { limits } from '../../base/limits/limits.ts';
 
 /** The name of a value, which is also that of its file. */
 export const valueNameSchema = boundedString(253).check(
-  z.regex(/^\.*[A-Za-z0-9_-][A-Za-z0-9._-]*$/, 'a name has letters, digits and ". _ -"'),
+  z.regex(
+    /^\.*[A-Za-z0-9_-][A-Za-z0-9._-]*$/,
+    'a name may contain only letters, digits and ". _ -"',
+  ),
 );
 
 const id = z.string().check(z.regex(/^(?:Config|Secret)\/[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/));

@@ -55,5 +55,5 @@ export const knownVolumesSchema = z
 
 /** What a user can do about a missing volume. `service`: its name where it was declared. */
 export function describeWayOut(service: string, name: string): string {
-  return `put the data back, or give it up: tendril volume accept-loss ${service}/${name}`;
+  return `restore the data, or accept the loss: tendril volume accept-loss ${service}/${name}`;
 }

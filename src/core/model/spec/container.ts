@@ -90,7 +90,7 @@ export function checkContainer(
     issues.push({ code: 'custom', input: spec, path, message });
   for (const field of ['imageLogin', 'imagePullPolicy'] as const)
     if (spec.imageArchive !== undefined && spec[field] !== undefined)
-      refuse([field], 'an image from an archive is never pulled: leave this out');
+      refuse([field], 'an image from an archive is never pulled: remove this field');
   for (const [at, { containerPort, hostPort }] of (spec.ports ?? []).entries())
     if (spec.hostNetwork && containerPort !== undefined && containerPort !== hostPort)
       refuse(

@@ -29,7 +29,7 @@ export function checkDeclaredSpec(context: z.core.ParsePayload<PlainSpec>): void
   context.issues.push(...checkAbilities(context.value), ...checkModule(context.value));
   context.issues.push(...checkMountPoints(context.value));
   const path = pathOfNul(context.value);
-  if (path !== null) refuse(path, 'has a NUL character, which no program can be given');
+  if (path !== null) refuse(path, 'contains a NUL character, which cannot be passed to a program');
   const { env, files } = context.value;
   for (const [place, text] of [
     ...Object.entries(env).map(([name, value]) => [['env', name], value] as const),
@@ -39,6 +39,5 @@ export function checkDeclaredSpec(context: z.core.ParsePayload<PlainSpec>): void
     if (problem !== null) refuse([...place], problem);
   }
   const shared = findSharedFolder(context.value);
-  if (shared !== null)
-    refuse(['secrets', shared, 'folder'], 'needs a folder with nothing else in it');
+  if (shared !== null) refuse(['secrets', shared, 'folder'], 'needs a dedicated folder');
 }

@@ -18,10 +18,10 @@ const text = boundedString(limits.labelValueLength).check(z.minLength(1));
 export const edgeIoFileSchema = z
   .strictObject({
     api_version: z.literal(EDGEIO_API_VERSION, `expected ${EDGEIO_API_VERSION}`),
-    job_name: text.check(z.regex(/[A-Za-z0-9]/, 'a name has at least one letter or digit')),
+    job_name: text.check(z.regex(/[A-Za-z0-9]/, 'must contain at least one letter or digit')),
     image: boundedString(512).check(
       z.minLength(1),
-      z.regex(/^[^\s]+$/, 'an image name has no spaces'),
+      z.regex(/^[^\s]+$/, 'an image name must not contain spaces'),
     ),
     image_runtime: z.enum(['docker', 'unikernel'], 'expected docker or unikernel'),
     requirements: z.optional(
@@ -36,13 +36,13 @@ export const edgeIoFileSchema = z
     ),
     cluster_location: z.optional(boundedString(128).check(z.minLength(1))),
     worker_node: z.optional(
-      text.check(z.regex(/[A-Za-z0-9]/, 'a name has at least one letter or digit')),
+      text.check(z.regex(/[A-Za-z0-9]/, 'must contain at least one letter or digit')),
     ),
   })
   .check(
     z.refine(({ image, image_runtime }) => image_runtime === 'docker' || NAME_PATTERN.test(image), {
       path: ['image'],
-      error: 'expected the name of an artifact; send the unikernel with `tendril artifact put`',
+      error: 'expected the name of an artifact; upload the unikernel with `tendril artifact put`',
     }),
   );
 export type EdgeIoFile = z.output<typeof edgeIoFileSchema>;

@@ -41,7 +41,7 @@ function checkSchema(interval: number, threshold: number) {
       /** The program listens on the port. */
       tcp: z.optional(z.strictObject({ port })),
       /** A command in the instance that ends with exit code 0. */
-      command: z.optional(words.check(z.minLength(1, 'name the program to run'))),
+      command: z.optional(words.check(z.minLength(1, 'specify the program to run'))),
       /** The time between the beginnings of two checks. */
       interval: z._default(pauseSchema, interval),
       timeout: z._default(pauseSchema, 1_000),
@@ -52,7 +52,7 @@ function checkSchema(interval: number, threshold: number) {
       z.refine(
         ({ http, tcp, command }) =>
           [http, tcp, command].filter((one) => one !== undefined).length === 1,
-        'a check has exactly one of http, tcp and command',
+        'a check needs exactly one of http, tcp and command',
       ),
     );
 }
@@ -94,7 +94,7 @@ export function checkHealthPorts(spec: {
         ? { path: ['health', kind, by], message: 'needs a TCP port: add one to spec.ports' }
         : {
             path: ['health', kind, by, 'port'],
-            message: `spec.ports has no TCP port with the name "${name}"`,
+            message: `spec.ports has no TCP port named "${name}"`,
           }),
     };
   });

@@ -22,15 +22,15 @@ const MOUNT_POINT_SYNTAX = [...MOUNT_SYNTAX, ':'];
 /** Each rule returns the problem with a path, or null. */
 const RULES = {
   /** A file or folder of an instance: relative for a process, absolute in a container. */
-  file: (path) => (path === '' ? 'a path that is not empty' : null),
+  file: (path) => (path === '' ? 'a non-empty path' : null),
   /** A file or folder below the working folder of a process. */
   relative: (path) =>
-    path.startsWith('/') ? 'a process finds its files below its working folder' : null,
+    path.startsWith('/') ? 'paths of a process are relative to its working directory' : null,
   /** A file in a folder artifact. Only one spelling is valid, so that no two entries collide. */
   entry: (path) =>
     path !== '' && partsOf(path).join('/') === path
       ? null
-      : 'a relative path without empty parts and "."',
+      : 'a relative path without empty or "." segments',
   /** Where a container gets a mount, a tmpfs or a device. */
   mountPoint: (path) =>
     path.startsWith('/')

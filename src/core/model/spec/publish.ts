@@ -40,7 +40,7 @@ export const publishSchema = z
       .check(
         z.refine(({ certificate, host }) => certificate === undefined || host !== undefined, {
           path: ['host'],
-          error: 'a certificate needs the host that it is for',
+          error: 'a certificate requires a host',
         }),
       ),
   )

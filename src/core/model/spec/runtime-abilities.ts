@@ -10,9 +10,9 @@ export const ABILITIES = {
   listen: 'listen on a port',
   connect: 'connect to other services',
   useObjects: 'use objects while it runs',
-  stopPolitely: 'be asked to stop',
+  stopPolitely: 'stop gracefully',
   receiveSignals: 'receive signals',
-  execute: 'run commands beside its program',
+  execute: 'run commands alongside its program',
   useVolumes: 'use volumes',
   useFiles: 'share files with its node',
   useDevices: 'use devices',
@@ -43,8 +43,8 @@ const INABILITIES: Readonly<Record<RuntimeName, Partial<Record<Ability, string>>
     listen: 'run it as a task, or serve with runtime javascript, process or container',
     connect: 'use runtime javascript, process or container',
     useObjects: 'run it as a task with inputs and outputs',
-    stopPolitely: 'it ends at once, so leave stopGrace out',
-    receiveSignals: 'use onChange: restart, or none if it reads the file again by itself',
+    stopPolitely: 'it stops immediately, so remove stopGrace',
+    receiveSignals: 'use onChange: restart, or none if the program reloads the file itself',
   },
 };
 

@@ -20,7 +20,7 @@ export const selfOrganisingSchema = z
     /** An instance without connections for this time ends. */
     idleAfter: z._default(durationSchema, 600_000),
     /** `measured`: a measured round trip from the same network counts before the distance. */
-    distance: z.optional(z.literal('measured', 'measured, or leave it out')),
+    distance: z.optional(z.literal('measured', 'measured, or omit the field')),
   })
   .check(
     z.refine(({ max, min }) => min <= max, { path: ['min'], error: 'min is larger than max' }),
@@ -44,20 +44,23 @@ export function checkUserPorts(spec: {
   const refuse = (path: (string | number)[], message: string) =>
     [{ code: 'custom', input: spec, path, message }] satisfies z.core.$ZodRawIssue[];
   if (typeof spec.replicas !== 'number')
-    return refuse(['replicas'], 'a self-organising service begins with a number of instances');
+    return refuse(
+      ['replicas'],
+      'a self-organising service needs a fixed initial number of instances',
+    );
   const at = spec.ports.findIndex(
     ({ hostPort, protocol }) => protocol === 'tcp' && hostPort === undefined,
   );
   if (at >= 0)
     return refuse(
       ['ports', at, 'hostPort'],
-      'needed in a self-organising service: its users find it by DNS, which tells no port',
+      'required in a self-organising service: users find it through DNS, which does not provide a port',
     );
   return spec.ports.some(({ protocol, reach }) => protocol === 'tcp' && reach === 'network')
     ? []
     : refuse(
         ['ports'],
-        'a self-organising service needs a TCP port that its users reach, by which it sees them',
+        'a self-organising service needs a TCP port that users connect to, so that it can measure them',
       );
 }
 

@@ -62,10 +62,10 @@ describe('service schema', () => {
       'amount of memory',
     );
     expect(messagesFor({ user: 'root' })).toEqual(['user: any user but root']);
-    expect(messagesFor({ user: 'pi', isolation: 'none' }).join()).toContain('leave out user');
+    expect(messagesFor({ user: 'pi', isolation: 'none' }).join()).toContain('remove either user');
     expect(messagesFor({ user: 'pi' })).toEqual([]);
     expect(messagesFor({ runtime: 'vax' }).join()).toContain(
-      'runtime is one of process, python, javascript, container, vm, wasm',
+      'runtime must be one of process, python, javascript, container, vm, wasm',
     );
   });
 

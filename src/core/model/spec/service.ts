@@ -61,7 +61,7 @@ const portsSchema = z
     forManifests(
       z.refine(
         (ports) => areDistinct(ports.map(({ name }) => name)),
-        'two ports have the same name; give each a name of its own (without one a port is called http)',
+        'two ports have the same name; give each a unique name (the default is http)',
       ),
     ),
     forManifests(
@@ -129,7 +129,7 @@ const env = z
       .check(
         z.regex(
           /^[A-Za-z_][A-Za-z0-9_]{0,254}$/,
-          'an environment name has letters, digits and "_"',
+          'an environment variable name may contain only letters, digits and "_"',
         ),
       ),
     boundedString(limits.envValueBytes),
@@ -157,8 +157,7 @@ const contentsUseSchema = z
   .check(
     z.refine((use) => use.folder !== undefined || use.onChange === 'restart', {
       path: ['onChange'],
-      error:
-        'environment variables only change with a restart: name a folder, or leave onChange out',
+      error: 'environment variables only change on restart: set a folder, or remove onChange',
     }),
   );
 
@@ -223,13 +222,13 @@ const native = {
     ),
   ),
   /** `none`: runs as the user of tendril, often root. Only some nodes allow it. */
-  isolation: z.optional(z.literal('none', 'none, or leave it out')),
+  isolation: z.optional(z.literal('none', 'none, or omit the field')),
 };
 
 const processSpec = z.strictObject({
   runtime: z.literal('process'),
   /** The program and its arguments. No shell interprets them. */
-  command: words.check(z.minLength(1, 'name the program to run')),
+  command: words.check(z.minLength(1, 'specify the program to run')),
   workingDir: z.optional(pathSchema('file')),
   ...native,
   ...common,
@@ -276,7 +275,7 @@ const containerSpec = z.strictObject({
 });
 
 const BOOT_FILE_HINT =
-  'expected the name of an artifact; send a file with tendril artifact put NAME PATH';
+  'expected the name of an artifact; upload a file with tendril artifact put NAME PATH';
 const bootFile = z.optional(z.string().check(z.regex(FULL_NAME_PATTERN, BOOT_FILE_HINT)));
 const vmSpec = z.strictObject({
   runtime: z.literal('vm'),
@@ -292,7 +291,7 @@ const vmSpec = z.strictObject({
 const specs = [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] as const;
 const runtimes = specs.flatMap(({ shape }) => shape.runtime.def.values);
 
-const RUNTIME_HINT = `runtime is one of ${runtimes.join(', ')}`;
+const RUNTIME_HINT = `runtime must be one of ${runtimes.join(', ')}`;
 export const runtimeError = {
   error: ({ code }: z.core.$ZodRawIssue) => (code === 'invalid_union' ? RUNTIME_HINT : undefined),
 };
@@ -303,7 +302,7 @@ export const serviceSpecSchema = z.discriminatedUnion('runtime', specs, runtimeE
     (spec) =>
       spec.runtime === 'container' || spec.user === undefined || spec.isolation === undefined,
     {
-      error: 'isolation: none runs it as tendril does; leave out user, or this',
+      error: "isolation: none runs the program as tendril's user; remove either user or isolation",
       path: ['isolation'],
     },
   ),

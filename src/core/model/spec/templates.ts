@@ -61,7 +61,7 @@ export function explainMisspelt(text: string): string | null {
       !isEscaped && !(SCOPES.includes(scope) && (field === 'name' || key !== undefined)),
   );
   return wrong
-    ? `${wrong.text} is not known; expected ${KNOWN.join(', ')}, or $${wrong.text} for the text itself`
+    ? `${wrong.text} is not known; expected ${KNOWN.join(', ')}, or $${wrong.text} for the literal text`
     : null;
 }
 

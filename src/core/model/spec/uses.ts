@@ -13,7 +13,7 @@ const hostNameSchema = z
   .check(
     z.regex(
       /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]{0,251}[A-Za-z0-9_])?$/,
-      'a host name has letters, digits and ". _ -"',
+      'a host name may contain only letters, digits and ". _ -"',
     ),
   );
 const useSchema = z.strictObject({
@@ -32,5 +32,5 @@ export const usesSchema = z.array(useSchema).check(
   z.refine((uses) => {
     const all = uses.flatMap(({ names, service }) => [service, ...names]);
     return new Set(all).size === all.length;
-  }, 'a name is there twice'),
+  }, 'contains a duplicate name'),
 );

@@ -29,7 +29,7 @@ export const variantsSchema = z
       const covers = (other: Variant) =>
         other.runtime === runtime && [undefined, architecture].includes(other.architecture);
       const first = context.value.findIndex(covers);
-      const message = `no node would choose it, because variants[${first}] comes first`;
+      const message = `is never selected, because variants[${first}] matches first`;
       if (first < at) context.issues.push({ code: 'custom', input: runtime, path: [at], message });
     }
   });
@@ -57,7 +57,7 @@ export function checkVariants(plainSchema: z.core.$ZodType, sharedFields: readon
     for (const [at, variant] of spec.variants.entries()) {
       for (const field of sharedFields)
         if (field in variant && field !== 'artifacts')
-          refuse(['variants', at, field], 'is the same for all variants; move it up to spec');
+          refuse(['variants', at, field], 'must be the same for all variants; move it up to spec');
       const plain = validate(plainSchema, mergeVariant(spec, variant));
       for (const { message, path } of plain.ok ? [] : plain.error) {
         const [field = '', index = 0] = path;
@@ -75,7 +75,7 @@ export function checkVariants(plainSchema: z.core.$ZodType, sharedFields: readon
 
 /** The list of known fields in the error of a variant must not offer the shared ones. */
 function withoutFields(message: string, sharedFields: readonly string[]): string {
-  return message.replace(/(?<=known here: ).*/, (list) =>
+  return message.replace(/(?<=valid fields: ).*/, (list) =>
     list
       .split(', ')
       .filter((field) => field === 'artifacts' || !sharedFields.includes(field))

@@ -30,16 +30,19 @@ test('a variant and the shared fields make the same spec as a plain manifest', (
 test.each<[object, string]>([
   [{ variants: [] }, 'spec.variants: at least 1'],
   [{ variants: Array(5_000).fill(container) }, 'spec.variants: at most 8'],
-  [{ variants: [{ runtime: 'docker' }] }, 'spec.variants[0].runtime: runtime is one of'],
+  [{ variants: [{ runtime: 'docker' }] }, 'spec.variants[0].runtime: runtime must be one of'],
   [{ variants: [vm, { runtime: 'container' }] }, 'spec.variants[1].image: is missing'],
   [{ variants: [{ ...vm, image: 'a' }] }, 'spec.variants[0].image: unknown field'],
   [{ variants: [{ ...vm, image: 'a' }] }, 'commandLine, user, isolation, artifacts'],
   [{ variants: [{ runtime: 'vm' }] }, 'spec.variants[0].kernel: is missing'],
-  [{ variants: [{ ...process, command: ['\0'] }] }, 'spec.variants[0].command[0]: has a NUL'],
+  [{ variants: [{ ...process, command: ['\0'] }] }, 'spec.variants[0].command[0]: contains a NUL'],
   [{ variants: [{ ...process, artifacts: 1 }] }, 'spec.variants[0].artifacts: expected a list'],
   [{ variants: [{ ...process, variants: [] }] }, 'spec.variants[0].variants: unknown field'],
-  [{ variants: [{ ...process, env: {} }] }, 'spec.variants[0].env: is the same for all variants'],
-  [{ variants: [vm, { ...vm, architecture: 'arm' }] }, 'spec.variants[1]: no node would choose'],
+  [
+    { variants: [{ ...process, env: {} }] },
+    'spec.variants[0].env: must be the same for all variants',
+  ],
+  [{ variants: [vm, { ...vm, architecture: 'arm' }] }, 'spec.variants[1]: is never selected'],
   [{ ...container, variants: [vm] }, 'spec.variants: unknown field'],
   [{ image: 'a', variants: [vm] }, 'spec.image: unknown field'],
 ])('is refused with the place of the mistake, case %#', (spec, problem) => {

@@ -17,7 +17,7 @@ function problemsOf(outcome: ReturnType<typeof validate>): readonly string[] {
 
 describe('the spec of a virtual machine', () => {
   it.each([
-    [{}, /^spec.kernel: is missing; name an artifact/],
+    [{}, /^spec.kernel: is missing; specify an artifact/],
     [{ kernel: 'a,file=/etc/shadow' }, /^spec.kernel: expected the name of an artifact/],
     [{ disk: './debian.qcow2' }, /^spec.disk: .* tendril artifact put NAME PATH/],
     [{ disk: 'a', initrd: 'b' }, /^spec.initrd: needs a kernel/],
@@ -69,6 +69,6 @@ describe('the spec of a virtual machine', () => {
 
 it('a task with an unknown runtime gets the list of runtimes', () => {
   expect(problemsOf(validate(taskSpecSchema, { runtime: 'qemu' }))).toEqual([
-    expect.stringMatching(/^runtime: runtime is one of .*vm/),
+    expect.stringMatching(/^runtime: runtime must be one of .*vm/),
   ]);
 });

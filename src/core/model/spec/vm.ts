@@ -38,15 +38,16 @@ export function checkVm(
   const refuse = (path: (string | number)[], message: string) =>
     issues.push({ code: 'custom', input: spec, path, message });
   if (spec.kernel === undefined && spec.disk === undefined)
-    refuse(['kernel'], 'is missing; name an artifact with a kernel, or a disk that can boot');
+    refuse(['kernel'], 'is missing; specify an artifact with a kernel, or a bootable disk');
   else if (spec.kernel === undefined)
     for (const field of ['initrd', 'commandLine'] as const)
-      if (spec[field] !== undefined) refuse([field], 'needs a kernel: name one, or leave this out');
+      if (spec[field] !== undefined)
+        refuse([field], 'needs a kernel: specify one, or remove this field');
   for (const [at, { containerPort }] of spec.ports.entries())
     if (containerPort === undefined)
       refuse(
         ['ports', at, 'containerPort'],
-        'is missing; name the port on which the guest listens',
+        'is missing; specify the port that the guest listens on',
       );
   if ((spec.resources.memory ?? Infinity) < limits.vmMemoryMinBytes)
     refuse(

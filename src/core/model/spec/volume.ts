@@ -94,7 +94,7 @@ export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
     if (runtime === 'container' && !isAbsolute)
       refuse(['volumes', at, 'path'], 'an absolute path in the container');
     if (runtime !== 'container' && isAbsolute)
-      refuse(['volumes', at, 'path'], 'a path in the working folder, without "/" at its start');
+      refuse(['volumes', at, 'path'], 'a path in the working directory, without a leading "/"');
     if (runtime !== 'container' && readOnly)
       refuse(['volumes', at, 'readOnly'], 'only containers have read-only volumes');
     if (name === HOST_FOLDERS || name === IMAGE_VOLUMES)
@@ -107,7 +107,10 @@ export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
   if (update.order === 'start-first')
     refuse(['update', 'order'], `with ${kind}, the old instance always stops first`);
   if (update.strategy === 'canary')
-    refuse(['update', 'strategy'], `a canary runs beside the old instance, which has the ${kind}`);
+    refuse(
+      ['update', 'strategy'],
+      `a canary runs alongside the old instance, which has the ${kind}`,
+    );
   return issues;
 }
 

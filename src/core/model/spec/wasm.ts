@@ -19,6 +19,6 @@ export function checkModule(spec: {
   const { artifacts, module } = spec;
   if (module === undefined || artifactOfModule(module, artifacts)) return [];
   const message =
-    'no entry of artifacts has this path; add one, or name a local file with moduleFile instead';
+    'no entry in artifacts has this path; add one, or use moduleFile for a local file';
   return [{ code: 'custom', input: spec, path: ['module'], message }];
 }

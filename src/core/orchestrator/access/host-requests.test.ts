@@ -107,7 +107,7 @@ test('HA2: entering an instance needs the access of that instance', () => {
   const enter = (id: string) => refuseEntry(site.core.state, developer(), id);
   expect(enter('shop_gpio-1')).toEqual({
     code: 'forbidden',
-    what: 'instance shop_gpio-1 has access to machines that ada may not use',
+    what: 'instance shop_gpio-1 requests host access that ada may not grant',
     details: [
       { field: '', message: 'the user pi needs host.user, or allow.users in the namespace' },
     ],

@@ -91,7 +91,7 @@ function refuseUsers(
       field: '',
       message: `${describeHostAccess(one)} needs ${HOST_PERMISSIONS[one.kind]}, or allow.${one.kind} in the namespace`,
     }));
-    const what = `${subject} has access to machines that ${principal.name} may not use`;
+    const what = `${subject} requests host access that ${principal.name} may not grant`;
     return { code: 'forbidden', what, details };
   }
   return null;

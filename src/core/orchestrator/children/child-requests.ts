@@ -78,7 +78,7 @@ export const labelNode: RequestHandler<'labelNode'> = (state, { node, labels }, 
   if (member.record.kind === 'cluster' && !Object.keys(labels).every(isTrustedLabel))
     return refuseRequest(
       'invalid_request',
-      `the labels of a cluster begin with ${TRUSTED_PREFIX}; give other labels to its nodes`,
+      `cluster labels must begin with ${TRUSTED_PREFIX}; set other labels on its nodes`,
     );
   const changed = { ...member.labels, ...labels };
   if (Object.keys(changed).length > limits.labels)

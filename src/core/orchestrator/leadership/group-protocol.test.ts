@@ -63,7 +63,7 @@ test.each<ClientRequest>([CONFIG, web(), { type: 'deleteObjects', pattern: '*' }
     announce(site, 0);
     const { length } = site.entries;
     expect(site.request(request)).toMatchObject({
-      error: { code: 'upgrade_needed', what: 'protocol version 1 is missing on b' },
+      error: { code: 'upgrade_needed', what: 'protocol version 1 is not supported by b' },
     });
     expect(site.entries).toHaveLength(length);
     announce(site, 1);
@@ -104,7 +104,7 @@ test('a cluster announces the lowest version of its replicas, and each change of
 test('UP6: a replica on trial writes and announces only what its predecessor knows', () => {
   const site = new TestOrchestrator({ protocol: 0 });
   expect(site.request(web())).toMatchObject({
-    error: { code: 'upgrade_needed', what: 'protocol version 1 is missing on site' },
+    error: { code: 'upgrade_needed', what: 'protocol version 1 is not supported by site' },
   });
   site.step({ type: 'uplinkOpened', session: 's1' });
   expect(site.saidToParent[0]).toMatchObject({ type: 'hello', protocol: 0 });

@@ -23,7 +23,7 @@ type ReceivedRequest = Extract<OrchestratorInput, { type: 'requestReceived' }>;
 const UNANSWERED_MS = 2_000;
 
 const OUTCOME_UNKNOWN =
-  'this replica has lost the lead, and cannot say whether it was done: send the request again with the same Idempotency-Key';
+  'this replica lost leadership, so the outcome is unknown: retry the request with the same Idempotency-Key';
 
 export class ProposalTracker {
   readonly #context: OrchestratorContext;
@@ -58,7 +58,7 @@ export class ProposalTracker {
     const since = sinceOfRequest(request);
     const outdated = this.#context.protocol.replicasBelow(since);
     if (outdated.length > 0) {
-      const what = `protocol version ${since} is missing on ${outdated.join(' and ')}`;
+      const what = `protocol version ${since} is not supported by ${outdated.join(' and ')}`;
       const error = { code: 'upgrade_needed', what, details: [] } as const;
       this.#context.emit({ type: 'answer', ticket, answer: { ok: false, error } });
       return;
@@ -87,7 +87,11 @@ export class ProposalTracker {
     this.#fromParent.delete(proposal);
     const ticket = this.#takeTicket(proposal);
     if (ticket === undefined) return;
-    this.#context.emit({ type: 'answer', ticket, answer: must(answer, 'answer of a request') });
+    this.#context.emit({
+      type: 'answer',
+      ticket,
+      answer: must(answer, 'the response to a request'),
+    });
     this.#context.feed.capacityFreed(); // the request may have uncordoned or added a child
   }
 

@@ -113,15 +113,16 @@ export function findChainProblem(
   hash: Hash,
 ): ChainVerdict['problem'] {
   if (anchor.number === 0 && anchor.hash !== hash(seed))
-    return { number: 1, what: 'does not begin with the hash of the epoch' };
+    return { number: 1, what: 'does not begin with the epoch hash' };
   let last = anchor;
   for (const record of records) {
     const number = last.number + 1;
     if (record.number !== number)
-      return { number, what: `is missing: the next one there is ${record.number}` };
+      return { number, what: `is missing: the next record is ${record.number}` };
     if (hash(record.text) !== record.hash)
       return { number, what: 'does not match its hash: it was changed' };
-    if (record.before !== last.hash) return { number, what: 'does not build on the one before it' };
+    if (record.before !== last.hash)
+      return { number, what: 'does not chain to the previous record' };
     last = record;
   }
   if (last.number < tip.number)
@@ -131,6 +132,6 @@ export function findChainProblem(
   if (disputed === null) return null;
   return {
     number: disputed,
-    what: 'is not what a later entry of the log saw: the log was altered',
+    what: 'does not match the hash in a later log entry: the log was altered',
   };
 }

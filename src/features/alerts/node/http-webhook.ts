@@ -12,10 +12,10 @@ import { systemCode } from '../../../io/system-code.ts';
 import type { Webhook } from './webhook.ts';
 
 const PROBLEMS: Readonly<Record<string, string>> = {
-  ABORT_ERR: 'no answer in time',
+  ABORT_ERR: 'timed out waiting for a response',
   ECONNREFUSED: 'connection refused',
-  ECONNRESET: 'connection closed without an answer',
-  EPIPE: 'connection closed without an answer',
+  ECONNRESET: 'connection closed without a response',
+  EPIPE: 'connection closed without a response',
   EAI_AGAIN: 'the name server does not answer',
   ENOTFOUND: 'no machine has this name',
   ERR_INVALID_URL: 'the address is not valid',
@@ -34,7 +34,7 @@ export const webhook: Webhook = {
         signal,
       });
       const { statusCode: status = 0 } = response.destroy();
-      return status >= 200 && status <= 299 ? null : `it answered with status ${status}`;
+      return status >= 200 && status <= 299 ? null : `it responded with status ${status}`;
     } catch (error) {
       return problemOf(error);
     }
@@ -47,6 +47,6 @@ function problemOf(error: unknown): string {
   const code = systemCode(error);
   if (UNTRUSTED_CERTIFICATE.has(code)) return 'no known authority has signed its certificate';
   if (CERTIFICATE_OUT_OF_DATE.has(code)) return 'its certificate is out of date';
-  if (code.startsWith('HPE_')) return 'the answer is not HTTP';
+  if (code.startsWith('HPE_')) return 'the response is not HTTP';
   return PROBLEMS[code] ?? `it cannot be reached${code === '' ? '' : ` (${code})`}`;
 }

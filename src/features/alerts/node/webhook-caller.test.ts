@@ -56,8 +56,8 @@ test('a webhook gets JSON, with the login of its address', async () => {
 });
 
 test.each([
-  [404, {}, 'it answered with status 404'],
-  [307, { location: 'http://127.0.0.1:1/' }, 'it answered with status 307'],
+  [404, {}, 'it responded with status 404'],
+  [307, { location: 'http://127.0.0.1:1/' }, 'it responded with status 307'],
 ])('a webhook that answers %i has not accepted the message', async (status, headers, problem) => {
   const host = await listen((response) => void response.writeHead(status, headers).end());
   expect(await problemWith(`http://${host}/secret`)).toBe(problem);
@@ -65,7 +65,7 @@ test.each([
 
 test('a webhook that never answers is given up', async () => {
   const host = await listen(() => clock.advance(alertLimits.webhookTimeoutMs));
-  expect(await problemWith(`http://${host}/`)).toBe('no answer in time');
+  expect(await problemWith(`http://${host}/`)).toBe('timed out waiting for a response');
 });
 
 test('a problem does not name the address, which may contain a secret', async () => {

@@ -12,7 +12,7 @@ import { API_VERSION } from '../../../core/model/spec/service.ts';
 
 const text = boundedString(limits.labelValueLength).check(
   z.minLength(1),
-  z.regex(/[A-Za-z0-9]/, 'a name has at least one letter or digit'),
+  z.regex(/[A-Za-z0-9]/, 'must contain at least one letter or digit'),
 );
 const selector = z.optional(z.strictObject({ labels: labelsSchema }));
 const machine = z.nullable(z.strictObject({ name: z.optional(text), selector }));

@@ -206,7 +206,7 @@ function readServerName(clock: Clock, user: Duplex): Promise<string | null> {
       finish();
       reject(new CodedError('invalid_request', problem));
     };
-    const ended = (): void => fail('the user has left');
+    const ended = (): void => fail('the client disconnected');
     const cancel = clock.startTimer(limits.clientHelloMs, () => fail('no TLS in time'));
     const take = (bytes: Uint8Array): void => {
       received = Buffer.concat([received, bytes]);

@@ -115,7 +115,7 @@ it('reports a changed record with its exit code', async () => {
   const { code, stdout } = await rig.run('decisions verify');
   expect({ code, stdout }).toEqual({
     code: 1,
-    stdout: 'not verified: decision 1 does not begin with the hash of the epoch\n',
+    stdout: 'not verified: decision 1 does not begin with the epoch hash\n',
   });
   expect(JSON.parse((await rig.run('decisions verify -o json')).stdout)).toEqual(
     rig.backend.verdict,

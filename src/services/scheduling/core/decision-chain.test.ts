@@ -119,7 +119,7 @@ describe('the chain of decision records', () => {
     );
     expect(verdictOf({ ...kept, records }).problem).toEqual({
       number: 3,
-      what: 'does not build on the one before it',
+      what: 'does not chain to the previous record',
     });
   });
 

@@ -9,7 +9,7 @@ import { INIT, summary, TestOrchestrator, web } from '../../../core/orchestrator
 import { serviceView } from '../../reconcile/core/service-views.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
-const HANGS = refused({ problem: 'did not answer within 2 s', isDown: true });
+const HANGS = refused({ problem: 'did not respond within 2 s', isDown: true });
 
 type TestModule = (question: PolicyQuestion) => PolicyAnswer;
 
@@ -161,7 +161,7 @@ test('PM3, PM4: placements wait once for a module that hangs, and one event says
   site.pass(60_000, ...NODES);
   site.answer(scoring({ n1: 1 }));
   expect(site.moduleEvents).toEqual([
-    'did not answer within 2 s; the built-in policy decides',
+    'did not respond within 2 s; the built-in policy decides',
     'answers again',
   ]);
   site.request(web({ replicas: 10 }));

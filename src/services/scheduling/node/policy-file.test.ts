@@ -94,7 +94,7 @@ test('a module that loops is killed, and the next question gets a new process', 
   const answer = module.ask(question);
   await printed;
   for (const [expire, delayMs] of timers) if (delayMs === limits.policyModuleTimeoutMs) expire();
-  const problem = 'did not answer within 2 s';
+  const problem = 'did not respond within 2 s';
   expect(await answer).toEqual({ ok: false, error: { problem, isDown: true } });
   const service = { ...question.service, name: 'other' };
   expect(await module.ask({ ...question, service })).toEqual(ok(new Map()));

@@ -122,7 +122,7 @@ export class PolicyProcess {
   async #nextLine(timeoutMs: number): Promise<ProcessReply> {
     if (this.#ending !== null) return refused(this.#ending);
     const cancel = this.#components.clock.startTimer(timeoutMs, () =>
-      this.end(`did not answer within ${timeoutMs / 1000} s`),
+      this.end(`did not respond within ${timeoutMs / 1000} s`),
     );
     const reply = await new Promise<ProcessReply>((resolve) => {
       this.#resolve = resolve;

@@ -21,7 +21,7 @@ describe('the settings of DNS', () => {
   });
 
   test.each([
-    [{ dns: '127.0.0.1:53' }, '--dns and --dns-zone go together'],
+    [{ dns: '127.0.0.1:53' }, '--dns and --dns-zone must be used together'],
     [{ dns: 'here', dnsZone: 'a.b' }, '--dns here: expected HOST:PORT'],
     [{ dns: ':53', dnsZone: 'a..b' }, '--dns-zone a..b: expected a domain'],
     [{ dns: ':53', dnsZone: `${'a'.repeat(63)}.${'b'.repeat(40)}` }, 'expected a domain'],

@@ -49,6 +49,6 @@ export function settleDns(
   if (listen === undefined && zone === undefined) return undefined;
   throw new CodedError(
     'invalid_request',
-    '--dns and --dns-zone go together: --dns 203.0.113.7:53 --dns-zone edge.example.org',
+    '--dns and --dns-zone must be used together: --dns 203.0.113.7:53 --dns-zone edge.example.org',
   );
 }

@@ -77,7 +77,7 @@ function Present({ instance }: { readonly instance: InstanceView }) {
         <Notice health={instanceCondition(instance).health} title={reason} />
       )}
       {instance.migration?.phase === 'failed' && (
-        <Notice health="warning" title="The live migration has failed">
+        <Notice health="warning" title="The live migration failed">
           {instance.migration.problem}
         </Notice>
       )}

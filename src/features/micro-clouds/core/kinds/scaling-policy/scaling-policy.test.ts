@@ -118,7 +118,7 @@ describe('a policy', () => {
     [{ up: { memory: '40%' } }, 'spec.down.memory', 'must be below up.memory, which is 40%'],
     [{ up: { for: '1s' } }, 'spec.up.for', '"1s" is not a duration such as 5m, at least 10s'],
     [{ cluster: 'm1' }, 'spec.cluster', expect.stringContaining('TOPOLOGY/REGION/CLUSTER')],
-    [{ prefer: '=web' }, 'spec.prefer', expect.stringContaining('the key of a label')],
+    [{ prefer: '=web' }, 'spec.prefer', expect.stringContaining('a label key')],
   ])('is refused with %j', (spec, field, message) => {
     const parsed = parse(spec);
     const errors = parsed.ok ? [] : parsed.error;
