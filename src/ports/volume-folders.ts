@@ -14,7 +14,7 @@ export interface VolumeFolders {
   check(assignment: Assignment): Promise<void>;
   /**
    * The volumes of an instance. A new one is empty, and any of its users can write to it. Rejects
-   * with `volume_missing`, and creates nothing, if a volume that has been used is not there.
+   * with `volume_missing`, and creates nothing, if a used volume or host folder is not there.
    */
   place(assignment: Assignment): Promise<readonly PlacedVolume[]>;
   /** Records on disk that the instance has used its volumes and host folders. Never rejects. */

@@ -11,12 +11,21 @@ import type { Store } from '../../ports/store.ts';
 
 const DOCUMENT = 'volumes.json';
 
+const locationSchema = z.object({
+  realPath: z.string(),
+  mountPoint: z.string(),
+  mountRoot: z.string(),
+  createdAtNs: z.nullable(z.string()),
+});
+
 const usedVolumeSchema = z.object({
   id: z.string().check(z.regex(VOLUME_ID_PATTERN)),
   /** Differs for a folder that was created again, or is on another file system. */
   inode: z.string(),
   /** See `VolumeReport`. Host folders have no folder in the data directory, so `inode` is empty. */
   folders: z.optional(z.array(z.string())),
+  /** The host folders of the latest instance, and where each of them last had files. */
+  watched: z.optional(z.array(z.object({ path: z.string(), filesAt: z.optional(locationSchema) }))),
 });
 export type UsedVolume = z.output<typeof usedVolumeSchema>;
 const documentSchema = z.record(z.string().check(z.regex(VOLUME_PATTERN)), usedVolumeSchema);

@@ -25,6 +25,8 @@ import {
 } from '../../core/model/spec/volume.ts';
 import type { Store } from '../../ports/store.ts';
 import type { PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
+import { checkHostFolder } from '../../services/volumes/core/host-folder-check.ts';
+import { HostFolderProbe } from './host-folder-probe.ts';
 import { checkVolume, type VolumeOnDisk } from '../../services/volumes/core/volume-check.ts';
 import { fileFailure, ioErrorCode } from './io-errors.ts';
 import { emptyFolder } from './remove-folder.ts';
@@ -34,6 +36,7 @@ export class FileVolumeFolders implements VolumeFolders {
   readonly #directory: string;
   readonly #openStore: (directory: string) => Store;
   readonly #used: UsedVolumes;
+  readonly #probe = new HostFolderProbe();
   /** One action at a time for each volume. So no instance starts while its folder is deleted. */
   readonly #queue = new KeyedQueue();
 
@@ -48,6 +51,10 @@ export class FileVolumeFolders implements VolumeFolders {
     const owner = volumeOwner(assignment.id, assignment.service);
     for (const { name } of assignment.spec.volumes)
       await this.#run(`${owner}/${name}`, (volume) => this.#isNew(volume, assignment));
+    if (writableFoldersOf(assignment.spec).length === 0) return;
+    await this.#run(`${owner}/${HOST_FOLDERS}`, (volume) =>
+      this.#requireHostFolders(volume, assignment),
+    );
   }
 
   async place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
@@ -66,7 +73,8 @@ export class FileVolumeFolders implements VolumeFolders {
     return placed;
   }
 
-  async markUsed({ id: instance, service, spec }: Assignment): Promise<void> {
+  async markUsed(assignment: Assignment): Promise<void> {
+    const { id: instance, service, spec } = assignment;
     for (const { name } of spec.volumes)
       await this.#run(`${volumeOwner(instance, service)}/${name}`, async (volume) => {
         const id = await this.#readId(volume);
@@ -78,7 +86,11 @@ export class FileVolumeFolders implements VolumeFolders {
     await this.#run(`${volumeOwner(instance, service)}/${HOST_FOLDERS}`, async (volume) => {
       const used = (await this.#used.read()).get(volume);
       const all = [...new Set([...folders, ...(used?.folders ?? [])])].slice(0, limits.mounts);
-      await this.#used.set(volume, { id: used?.id ?? createId(), inode: '', folders: all });
+      const kept = used && !isLossAccepted(used, assignment) ? used : undefined;
+      const watched = [...new Set(folders)].map(
+        (path) => kept?.watched?.find((one) => one.path === path) ?? { path },
+      );
+      await this.#used.set(volume, { id: kept?.id ?? createId(), inode: '', folders: all, watched });
     }).catch(() => undefined);
   }
 
@@ -128,10 +140,42 @@ export class FileVolumeFolders implements VolumeFolders {
     throw new CodedError('volume_missing', `${problem}; ${describeWayOut(service, name)}`);
   }
 
+  /** E12. Rejects with `volume_missing`. */
+  async #requireHostFolders(volume: string, assignment: Assignment): Promise<void> {
+    const used = (await this.#used.read()).get(volume);
+    if (!used || isLossAccepted(used, assignment)) return;
+    const [problem] = await this.#inspectHostFolders(volume, writableFoldersOf(assignment.spec));
+    if (problem === undefined) return;
+    const wayOut = describeWayOut(assignment.service, HOST_FOLDERS);
+    throw new CodedError('volume_missing', `${problem}; ${wayOut}`);
+  }
+
+  /** Records where the watched folders among `paths` have files, and returns their problems. */
+  async #inspectHostFolders(volume: string, paths: readonly string[]): Promise<string[]> {
+    const used = (await this.#used.read()).get(volume);
+    if (!used?.watched) return [];
+    const problems: string[] = [];
+    const watched = [...used.watched];
+    for (const [at, { filesAt: before, path }] of watched.entries()) {
+      if (!paths.includes(path)) continue;
+      const { filesAt, problem } = checkHostFolder(await this.#probe.inspect(path), before);
+      watched[at] = filesAt ? { path, filesAt } : { path };
+      if (problem !== null) problems.push(`${path} ${problem}`);
+    }
+    await this.#used.set(volume, { ...used, watched });
+    return problems;
+  }
+
+  async #reportHostFolders(name: string): Promise<VolumeReport | null> {
+    const { folders, id } = (await this.#used.read()).get(name) ?? {};
+    if (!folders || !id) return null;
+    const problems = await this.#inspectHostFolders(name, folders);
+    return { name, id, state: problems.length > 0 ? 'missing' : 'present', folders };
+  }
+
   /** Null: an unused folder without data, such as one left by a start that has failed. */
   async #report(name: string, used: UsedVolume | undefined): Promise<VolumeReport | null> {
-    if (isHostFolders(name))
-      return used?.folders ? { name, id: used.id, state: 'present', folders: used.folders } : null;
+    if (isHostFolders(name)) return await this.#reportHostFolders(name);
     const { folder, id } = await this.#inspect(name, used);
     if (used) {
       const isPresent = folder === 'present' && id === used.id;
@@ -176,6 +220,10 @@ export class FileVolumeFolders implements VolumeFolders {
   #storeOf(volume: string): Store {
     return this.#openStore(join(this.#directory, dirname(volume)));
   }
+}
+
+function isLossAccepted(used: UsedVolume, { knownVolumes = [] }: Assignment): boolean {
+  return knownVolumes.some(({ id, isLost }) => isLost && id === used.id);
 }
 
 function createId(): string {

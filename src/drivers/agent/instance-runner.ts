@@ -118,7 +118,7 @@ export class InstanceRunner {
     const { id, spec } = assignment;
     try {
       const completed = complete(assignment);
-      if (spec.volumes.length > 0) await this.#components.volumes.check(assignment);
+      if (hasState(spec)) await this.#components.volumes.check(assignment);
       const placed = await artifacts.place(assignment);
       await runtimes.get(spec.runtime).stage?.({
         ...completed,
@@ -197,7 +197,7 @@ export class InstanceRunner {
     const hostPorts = await this.#chooseHostPorts(spec.ports, before);
     const { network, warning } = await this.#components.networks.open(declared, hostPorts);
     const volumes =
-      spec.volumes.length > 0 ? await this.#components.volumes.place(declared) : undefined;
+      hasState(spec) ? await this.#components.volumes.place(declared) : undefined;
     const devices = await this.#components.devices.claim(declared);
     const completed = this.#components.complete(declared);
     const request = await this.#components.objects.prepare({

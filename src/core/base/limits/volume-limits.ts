@@ -13,6 +13,10 @@ export const volumeLimits = {
   reportedFoldersLength: 32_768,
   /** Volumes or instances that a refused removal or drain lists. Protects the response. */
   consentDetails: 50,
+  /** Subfolders in which a node looks for the first file of a host folder. Protects its disk. */
+  searchedSubfolders: 64,
+  /** How long a node waits for the file system of a host folder. Protects its other services. */
+  hostFolderTimeoutMs: 10_000,
   /** Volume ids in one assignment. Protects the messages to a cluster with many nodes. */
   assignedVolumeIds: 256,
   /** Removed children whose volume ids are kept for their return. Protects the snapshots. */

@@ -110,7 +110,7 @@ export function mergeReports(
     const report = unseen.get(keyOf(record));
     unseen.delete(keyOf(record));
     if (report) return [{ ...report, state: stateAfter(record, report) }];
-    // A node cannot tell whether a host folder still has its data, so none counts as missing.
+    // Host folders carry no id, so a reinstalled node could never show that they are back.
     if (isHostFolders(record.name)) return [];
     const wasUsed = record.state === 'present' || record.state === 'missing';
     return wasUsed && !remembered.has(record.name) ? [{ ...record, state: 'missing' }] : [];

@@ -67,6 +67,25 @@ test('only a missing volume can be given up, and data that returns in time is ke
   expect(problems(site)).toEqual(['n1 ok']);
 });
 
+test('the loss of host folders can be accepted, and no other node expects them', () => {
+  const site = new TestOrchestrator();
+  site.runtimes = ['container'];
+  site.node('n1');
+  const mounts = [{ source: '/srv/db', target: '/db' }];
+  const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', mounts });
+  site.request({ type: 'applyService', name: 'db', labels: {}, spec });
+  site.obey('n1');
+  report(site, 'n1', data(X, 'missing', 'db/host-folders'));
+  expect(problems(site)).toEqual(['n1 missing']);
+  expect(knownAt(site, 'n1')).toEqual([undefined]);
+  site.request({ ...accept, name: 'host-folders' });
+  report(site, 'n1', data(X, 'missing', 'db/host-folders'));
+  expect(knownAt(site, 'n1')).toEqual([[{ name: 'host-folders', id: X, isLost: true }]]);
+  report(site, 'n1', data(Y, 'present', 'db/host-folders'));
+  expect(problems(site)).toEqual(['n1 ok']);
+  expect(knownAt(site, 'n1')).toEqual([undefined]);
+});
+
 test('a node that is reinstalled under its name has to show the old volume', () => {
   const site = used();
   site.request({ type: 'removeChild', child: 'n1' });
@@ -232,7 +251,7 @@ describe('containers without a declared volume', () => {
     expect(site.on(other)).toHaveLength(1);
   });
 
-  test('a site passes host folders on to its parent, and never reports them as missing', () => {
+  test('a site passes host folders on to its parent, and forgets them with their node', () => {
     const site = twoNodes();
     report(site, 'n1', { ...folders, name: 'db.1/host-folders' });
     expect(site.core.state.volumes.ids.forParent).toEqual([folders]);

@@ -19,6 +19,7 @@ import { hostFoldersOf } from '../../../core/model/spec/host-folders.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {
+  HOST_FOLDERS,
   hasState,
   IMAGE_VOLUMES,
   keepsImageVolumes,
@@ -60,10 +61,12 @@ export function knownVolumesOf(
   const records = state.volumes.ids.of(instance.child ?? '');
   if (records.length === 0) return undefined;
   const owner = ownerOf(state, instance);
-  const known = possibleVolumesOf(state.specOf(instance)).flatMap((name) =>
+  const known = [...possibleVolumesOf(state.specOf(instance)), HOST_FOLDERS].flatMap((name) =>
     records.flatMap(({ id, ...record }): KnownVolume[] => {
       if (record.name !== `${owner}/${name}` || record.state === 'deleted') return [];
-      return [record.state === 'lost' ? { name, id, isLost: true } : { name, id }];
+      if (record.state === 'lost') return [{ name, id, isLost: true }];
+      // Only the node that has used host folders can recognise them, so no other may expect them.
+      return name === HOST_FOLDERS ? [] : [{ name, id }];
     }),
   );
   known.sort((a, b) => Number(b.isLost ?? false) - Number(a.isLost ?? false));

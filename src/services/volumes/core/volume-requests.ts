@@ -148,7 +148,6 @@ function identityOf(
   { child, isUnknown, owner }: VolumeSet,
   name: string,
 ): Pick<VolumeView, 'id' | 'problem'> {
-  if (name === HOST_FOLDERS) return isUnknown ? { problem: 'unknown' } : {};
   const records = state.volumes.ids
     .of(child)
     .filter((record) => record.name === `${owner}/${name}` && record.state !== 'deleted');

@@ -1,0 +1,103 @@
+/** A node notices that a host folder has lost its files, and raises no false alarm (E12). */
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { serviceSpecSchema } from '../../core/model/spec/service.ts';
+import { FileStore } from '../file-store/store.ts';
+import { FileVolumeFolders } from './volume-folders.ts';
+
+/** A link stands for the mount point. test/faults/missing-host-folders.test.ts mounts a disk. */
+const UNMOUNT = 'ln -sfn bare mnt';
+
+async function usedFolder(disk = 'ssd') {
+  const cwd = mkdtempSync(join(tmpdir(), 'tendril-host-folders-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const sh = (script: string) => execFileSync('sh', ['-ec', script], { cwd }).toString();
+  sh(`mkdir -p ${disk}/db bare/db; ln -s ${disk} mnt`);
+  const mounts = [{ source: join(cwd, 'mnt/db'), target: '/db' }];
+  const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', mounts });
+  const db = { id: 'db-1', service: 'db', spec };
+  const reboot = () => new FileVolumeFolders((path) => new FileStore(path), join(cwd, 'node'));
+  await reboot().place(db);
+  await reboot().markUsed(db);
+  expect(sh('ls -A mnt/db')).toBe('');
+  sh('mkdir mnt/db/base; touch mnt/db/base/rows');
+  const [{ id } = expect.fail()] = await reboot().list();
+  return { db, id, reboot, sh };
+}
+
+test.each([
+  ['is empty elsewhere', UNMOUNT, 'is empty, and its files were in'],
+  ['has only folders', `${UNMOUNT}; mkdir -p mnt/db/a/b mnt/db/lost+found`, 'is empty'],
+  ['does not exist', `${UNMOUNT}; rmdir mnt/db`, 'mnt/db is gone'],
+])('a host folder that %s is missing until it is back', async (_, lose, problem) => {
+  const { db, id, reboot, sh } = await usedFolder();
+  sh(lose);
+  expect(await reboot().list()).toMatchObject([{ id, state: 'missing' }]);
+  await expect(reboot().check(db)).rejects.toThrow(problem);
+  await expect(reboot().place(db)).rejects.toThrow('accept-loss db/host-folders');
+  sh('ln -sfn ssd mnt');
+  await reboot().place(db);
+  expect(await reboot().list()).toMatchObject([{ id, state: 'present' }]);
+});
+
+test.each([
+  ['was emptied', 'rm -r mnt/db/base'],
+  ['was created again', 'rm -r mnt/db; mkdir mnt/db'],
+  ['was restored to another disk', `${UNMOUNT}; cp -r ssd/db/base mnt/db`],
+])('a host folder that %s is not missing', async (_, change) => {
+  const { db, id, reboot, sh } = await usedFolder();
+  sh(change);
+  await reboot().place(db);
+  expect(await reboot().list()).toMatchObject([{ id, state: 'present' }]);
+});
+
+test('an empty spool may move to another disk, and is protected when it has files again', async () => {
+  const { db, reboot, sh } = await usedFolder();
+  sh('rm mnt/db/base/rows');
+  await reboot().list();
+  sh(UNMOUNT);
+  await reboot().place(db);
+  sh('touch mnt/db/job');
+  await reboot().list();
+  sh('ln -sfn ssd mnt');
+  await expect(reboot().place(db)).rejects.toMatchObject({ code: 'volume_missing' });
+});
+
+test.runIf(process.platform === 'linux')('a folder in memory is never missing', async () => {
+  const memory = mkdtempSync('/dev/shm/tendril-');
+  onTestFinished(() => rmSync(memory, { recursive: true }));
+  const { db, reboot, sh } = await usedFolder(memory);
+  sh(UNMOUNT);
+  expect(await reboot().place(db)).toEqual([]);
+});
+
+test('an accepted loss counts once', async () => {
+  const { db, id, reboot, sh } = await usedFolder();
+  sh(UNMOUNT);
+  const accepted = { ...db, knownVolumes: [{ name: 'host-folders', id, isLost: true as const }] };
+  await reboot().place(accepted);
+  await reboot().markUsed(accepted);
+  expect(await reboot().list()).toMatchObject([
+    { id: expect.not.stringContaining(id), state: 'present' },
+  ]);
+  sh('touch mnt/db/rows');
+  await reboot().list();
+  sh('rm -r mnt/db');
+  await expect(reboot().place(accepted)).rejects.toMatchObject({ code: 'volume_missing' });
+});
+
+test('an update to another path does not need the old folder', async () => {
+  const { db, reboot, sh } = await usedFolder();
+  sh('mv ssd/db ssd/new');
+  const mounts = [{ source: sh('realpath ssd/new').trim(), target: '/db' }];
+  const moved = {
+    ...db,
+    spec: serviceSpecSchema.parse({ runtime: 'container', image: 'db', mounts }),
+  };
+  await reboot().place(moved);
+  await reboot().markUsed(moved);
+  expect(await reboot().list()).toMatchObject([{ state: 'present' }]);
+});

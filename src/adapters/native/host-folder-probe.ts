@@ -1,0 +1,132 @@
+/** Finds out whether a host folder has files, and which file system it is on. Writes nothing. */
+import { opendir, readFile, realpath, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { SerialQueue } from '../../async/serial-queue.ts';
+import { isEqual } from '../../core/base/equal.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import type {
+  FolderLocation,
+  HostFolderOnDisk,
+} from '../../services/volumes/core/host-folder-check.ts';
+import { ioErrorCode } from './io-errors.ts';
+
+/** An overlay is the root of a read-only system, or of a container in which Tendril runs. */
+const VOLATILE_TYPES = ['tmpfs', 'ramfs', 'overlay'];
+const ATTEMPTS = 3;
+
+interface Mount {
+  readonly point: string;
+  /** The folder of the file system that appears at `point`: `/`, except for a bind mount. */
+  readonly root: string;
+  readonly type: string;
+}
+
+const UNKNOWN: HostFolderOnDisk = { content: 'unknown' };
+
+/**
+ * Calls to a network file system can hang, and each then blocks one of Node's four I/O threads. So
+ * only one probe runs at a time, and while it hangs, callers get the previous results.
+ */
+export class HostFolderProbe {
+  readonly #queue = new SerialQueue();
+  readonly #previous = new Map<string, HostFolderOnDisk>();
+  #isHanging = false;
+
+  /** Never rejects. */
+  inspect(path: string): Promise<HostFolderOnDisk> {
+    return this.#queue.run(async () => {
+      if (!this.#isHanging) await this.#refresh(path);
+      return this.#previous.get(path) ?? UNKNOWN;
+    });
+  }
+
+  #refresh(path: string): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => {
+        this.#isHanging = true;
+        resolve();
+      }, limits.hostFolderTimeoutMs);
+      void probe(path).then((found) => {
+        clearTimeout(timer);
+        this.#isHanging = false;
+        this.#previous.set(path, found);
+        resolve();
+      });
+    });
+  }
+}
+
+async function probe(path: string): Promise<HostFolderOnDisk> {
+  try {
+    // A disk that is mounted or unmounted meanwhile would pair one location with another's files.
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      const before = await locate(path);
+      const isEmpty = !(await containsFiles(before.location.realPath));
+      if (!isEqual(before, await locate(path))) continue;
+      const content = isEmpty ? 'empty' : before.isVolatile ? 'volatile' : 'files';
+      return { content, location: before.location };
+    }
+  } catch (error) {
+    if (ioErrorCode(error) === 'ENOENT') return { content: 'absent' };
+  }
+  return UNKNOWN;
+}
+
+async function locate(path: string): Promise<{ location: FolderLocation; isVolatile: boolean }> {
+  const realPath = await realpath(path);
+  const { point, root, type } = findMount(await readMountTable(), realPath);
+  const { birthtimeNs, ctimeNs } = await stat(point, { bigint: true });
+  // Without statx(2), Node reports the change time as the creation time.
+  const createdAtNs = birthtimeNs === 0n || birthtimeNs === ctimeNs ? null : String(birthtimeNs);
+  return {
+    location: { realPath, mountPoint: point, mountRoot: root, createdAtNs },
+    isVolatile: VOLATILE_TYPES.includes(type),
+  };
+}
+
+/** Empty on systems other than Linux. */
+async function readMountTable(): Promise<string> {
+  try {
+    return await readFile('/proc/self/mountinfo', 'utf8');
+  } catch (error) {
+    if (ioErrorCode(error) !== 'ENOENT') throw error;
+    return '';
+  }
+}
+
+/** The innermost mount that contains `path`. `table`: see proc_pid_mountinfo(5). */
+function findMount(table: string, path: string): Mount {
+  let found: Mount = { point: '/', root: '/', type: '' };
+  for (const line of table.split('\n')) {
+    const fields = line.split(' ');
+    const point = (fields[4] ?? '').replace(/\\([0-7]{3})/g, (_, octal: string) =>
+      String.fromCharCode(Number.parseInt(octal, 8)),
+    );
+    const contains = point === '/' || `${path}/`.startsWith(`${point}/`);
+    if (contains && point.length >= found.point.length)
+      found = { point, root: fields[3] ?? '', type: fields[fields.indexOf('-') + 1] ?? '' };
+  }
+  return found;
+}
+
+/**
+ * Empty subfolders do not count, because setup scripts also create them below a bare mount point.
+ * A path that is itself a file counts, and so does a folder that cannot be searched completely.
+ */
+async function containsFiles(path: string): Promise<boolean> {
+  const folders = [path];
+  for (const folder of folders) {
+    try {
+      for await (const entry of await opendir(folder)) {
+        if (entry.name === 'lost+found') continue;
+        if (!entry.isDirectory() || folders.length >= limits.searchedSubfolders) return true;
+        folders.push(join(folder, entry.name));
+      }
+    } catch (error) {
+      const code = ioErrorCode(error);
+      if (code === 'EACCES' || code === 'ENOTDIR') return true;
+      if (code !== 'ENOENT' || folder === path) throw error;
+    }
+  }
+  return false;
+}
