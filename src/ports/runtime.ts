@@ -122,7 +122,10 @@ export interface StartRequest {
 export type StageRequest = Pick<
   StartRequest,
   'assignment' | 'artifacts' | 'secrets' | 'onProgress' | 'onWarning'
->;
+> & {
+  /** Rejects as `placeImageVolumes` would, and creates nothing. Call it under the same condition. */
+  readonly checkImageVolumes?: (() => Promise<void>) | undefined;
+};
 
 export interface FoundInstance {
   readonly id: string;
@@ -243,7 +246,7 @@ export interface Runtime {
    * machine have their own. The listener receives the exits of running ones from now on.
    */
   list(): Promise<readonly FoundInstance[]>;
-  /** Only for a runtime with downloads of its own, such as images. Rejects as `start` does. */
+  /** Only for a runtime with its own downloads or mounts to check. Rejects as `start` does. */
   stage?(request: StageRequest): Promise<void>;
   /** Resolves with the endpoints once the process runs. */
   start(request: StartRequest): Promise<readonly Endpoint[]>;

@@ -9,7 +9,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import { type ContainerConfig, fingerprintOf, type ImageRequest } from './container-config.ts';
 import type { ContainerInstance, ContainerInstances } from './container-instances.ts';
 import type { CreateOutcome } from './engine/engine-api.ts';
-import type { InspectedContainer } from './engine/engine-schemas.ts';
+import type { InspectedContainer, InspectedImage } from './engine/engine-schemas.ts';
 import { parseImageReference } from './image-reference.ts';
 import type { ImageTransfers, ImageTransfersComponents } from './image-transfers.ts';
 import type { ImageVolumes } from './image-volumes.ts';
@@ -84,14 +84,19 @@ export class ContainerCreator {
     return findDifferences(body, container, isPodman);
   }
 
-  /** Gets the image as `create` would, without creating the container of this name. */
-  async fetchImage(name: string, request: ImageRequest, signal: AbortSignal): Promise<void> {
+  /** Gets the image as `create` would, without creating the container. Null: it is gone again. */
+  async fetchImage(
+    name: string,
+    request: ImageRequest,
+    signal: AbortSignal,
+  ): Promise<InspectedImage | null> {
     const { images } = this.#components.engine;
     const image = await this.#prepareImage(name, request, signal);
     const { digest } = parseImageReference(image);
-    const found = (await images.inspect(image)) ?? (digest && (await images.inspect(digest)));
+    const found = (await images.inspect(image)) ?? (digest ? await images.inspect(digest) : null);
     if (!found) await this.#pullMissing(request, signal);
     this.#staged.set(name, request.name);
+    return found ?? (await images.inspect(image));
   }
 
   /** The instance with this container has been removed. */

@@ -199,7 +199,12 @@ export class ContainerRuntime implements Runtime {
     const image = imageRequestOf(request, spec);
     await this.#queue.runStart(id, async (signal) => {
       await this.#reachEngine();
-      await this.#creator.fetchImage(containerName(this.#node, id), image, signal);
+      const container = containerName(this.#node, id);
+      const fetched = await this.#creator.fetchImage(container, image, signal);
+      if (fetched === null) return;
+      const { checkMounts } = await import('./container-staging.ts');
+      const { checkImageVolumes } = request;
+      await checkMounts(this.#engine, { checkImageVolumes, container, image: fetched, spec });
     });
   }
 

@@ -109,7 +109,7 @@ export class InstanceRunner {
     }
   }
 
-  /** Also finds a missing label, secret or volume while the old instance still runs. */
+  /** Also finds a missing label, secret, volume, host path or device while the old instance still runs. */
   async stage(
     { assignment }: Effect<'stageInstance'>,
     onProgress: (input: AgentInput) => void,
@@ -124,6 +124,9 @@ export class InstanceRunner {
         ...completed,
         artifacts: placed,
         onProgress: (step) => onProgress({ type: 'instanceStartProgressed', id, step }),
+        checkImageVolumes: keepsImageVolumes(spec)
+          ? () => this.#components.volumes.check(addImageVolumes(assignment))
+          : undefined,
       });
       return { type: 'instanceStaged', id, assignment, failure: null };
     } catch (error) {
@@ -196,8 +199,7 @@ export class InstanceRunner {
       throw new CodedError('invalid_manifest', `spec.${formatPath(nulPath)} has a NUL character`);
     const hostPorts = await this.#chooseHostPorts(spec.ports, before);
     const { network, warning } = await this.#components.networks.open(declared, hostPorts);
-    const volumes =
-      hasState(spec) ? await this.#components.volumes.place(declared) : undefined;
+    const volumes = hasState(spec) ? await this.#components.volumes.place(declared) : undefined;
     const devices = await this.#components.devices.claim(declared);
     const completed = this.#components.complete(declared);
     const request = await this.#components.objects.prepare({
@@ -210,8 +212,7 @@ export class InstanceRunner {
     // Only the runtime knows whether the image has a `VOLUME`.
     let used = declared;
     const placeImageVolumes = async () => {
-      const volumes = [...spec.volumes, { name: IMAGE_VOLUMES, path: '/' }];
-      used = { ...declared, spec: { ...spec, volumes } };
+      used = addImageVolumes(declared);
       return must((await this.#components.volumes.place(used)).at(-1), 'a volume').source;
     };
     const endpoints = await runtime.start({
@@ -240,6 +241,12 @@ export class InstanceRunner {
     await retries.untilDone(`stopping ${id}`, () => runtimes.get(runtime).stop(id, graceMs));
     await runtimes.exitsReported(id);
   }
+}
+
+function addImageVolumes(assignment: Assignment): Assignment {
+  const { spec } = assignment;
+  const volumes = [...spec.volumes, { name: IMAGE_VOLUMES, path: '/' }];
+  return { ...assignment, spec: { ...spec, volumes } };
 }
 
 function messageOf(error: unknown): string {

@@ -39,8 +39,9 @@ export class NodeVolumes {
     this.#isListing = false;
   }
 
-  check(assignment: Assignment): Promise<void> {
-    return this.#components.folders.check(assignment);
+  async check(assignment: Assignment): Promise<void> {
+    await this.#refuseOtherLevel(assignment);
+    await this.#components.folders.check(assignment);
   }
 
   async place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
