@@ -63,6 +63,28 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
 
     const volumes = [{ name: 'data', path: '/app' }];
 
+    it('staging finds a missing host path, device or VOLUME, and creates nothing', async () => {
+      const stage = async (fields: object) => {
+        const spec = serviceSpecSchema.parse({ runtime: 'container', image: IMAGE, ...fields });
+        await node.runtime.stage?.({
+          assignment: { id: 'db-2', service: 'db', spec },
+          checkImageVolumes: () => Promise.reject(new Error('the VOLUME is missing')),
+        });
+      };
+      await expect(stage({})).rejects.toThrow('the VOLUME is missing');
+      const mounts = [{ source: directory, target: '/state' }];
+      await stage({ mounts, devices: [{ source: '/dev/zero' }] });
+      const source = join(directory, 'typo');
+      await expect(stage({ mounts: [{ source, target: '/state' }] })).rejects.toThrow(source);
+      await expect(stage({ mounts, devices: [{ source: '/dev/ttyUSB77' }] })).rejects.toMatchObject(
+        {
+          code: 'node_unsuitable',
+        },
+      );
+      expect(await readdir(directory)).not.toContain('typo');
+      expect(await rigOf().docker('ps', '-aq', '--filter', 'name=db-2-check')).toBe('');
+    });
+
     it('fills an empty volume with the files and the owner from the image, once (D10)', async () => {
       const script = 'cat /app/link /app/same; echo changed >/app/page';
       expect(await run('db-1', script, { user: '999', volumes })).toBe('hello hello');
@@ -70,6 +92,26 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
       expect(await readdir(join(directory, 'data'))).toEqual(['link', 'page', 'same']);
       await node.runtime.remove('db-1');
       expect(await run('db-2', 'cat /app/page', { volumes })).toBe('changed');
+    });
+
+    it("warns if a new file system cannot get the image's files", async () => {
+      await mkdir(join(directory, 'data/lost+found'));
+      const spec = serviceSpecSchema.parse({
+        runtime: 'container',
+        image: IMAGE,
+        command: ['true'],
+        volumes,
+      });
+      const warnings: string[] = [];
+      node.started.add('db-1');
+      await node.runtime.start({
+        assignment: { id: 'db-1', service: 'db', spec },
+        hostPorts: {},
+        address: '127.0.0.1',
+        volumes: [{ path: '/app', source: join(directory, 'data') }],
+        onWarning: (warning) => warnings.push(warning),
+      });
+      expect(warnings).toEqual([expect.stringContaining("/app lacks the image's files")]);
     });
 
     it('completes a copy that a crash has interrupted (D10)', async () => {

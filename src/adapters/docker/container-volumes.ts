@@ -4,11 +4,12 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { findPathProblem, toAbsolutePath } from '../../core/model/spec/paths.ts';
 import { IMAGE_VOLUMES } from '../../core/model/spec/volume.ts';
+import { hasFiles } from '../../io/has-files.ts';
 import { type ContainerConfig, withImageVolumes } from './container-config.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import type { InspectedImage } from './engine/engine-schemas.ts';
 import { folderNameOf, type ImageVolumes } from './image-volumes.ts';
-import { fillVolume, hasFiles } from './volume-filler.ts';
+import { fillVolume } from './volume-filler.ts';
 import { VolumeMover } from './volume-mover.ts';
 
 export interface ContainerVolumesComponents {

@@ -11,6 +11,7 @@ import { chmod, mkdir, readdir, rename, stat, utimes } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
 import { partsOf } from '../../core/model/spec/paths.ts';
+import { syncFolder } from '../../io/replace-file.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 
@@ -47,6 +48,9 @@ export class ImageVolumes {
       const volumes = paths.map((path) => ({ path, source: join(folder, folderNameOf(path)) }));
       for (const { source } of volumes)
         if (await mkdir(source, { recursive: true })) await chmod(source, 0o777); // as any volume
+      // If a power cut undid the rename, another replica could take over the instance's data.
+      if (paths.length > 0) await syncFolder(folder);
+      await syncFolder(directory);
       return { folder, volumes };
     });
   }
@@ -82,6 +86,7 @@ export class ImageVolumes {
       if (holder !== basename(folder))
         atMs = Math.max(atMs, (await stat(join(directory, holder))).mtimeMs + MTIME_STEP_MS);
     await utimes(folder, new Date(atMs), new Date(atMs));
+    await syncFolder(folder); // the order has to survive a power cut
   }
 
   async #findReleased(directory: string, holders: readonly string[]): Promise<string | null> {

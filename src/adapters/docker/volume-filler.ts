@@ -5,9 +5,10 @@
  *
  *  D10. No instance starts with a partly filled volume, and a volume with data is never filled.
  */
-import { chmod, mkdir, opendir, readdir, rename, rm, stat } from 'node:fs/promises';
+import { chmod, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
+import { hasFiles } from '../../io/has-files.ts';
 import { syncFolder } from '../../io/replace-file.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import type { EngineApi } from './engine/engine-api.ts';
@@ -26,7 +27,7 @@ export async function fillVolume(
   { path, source }: PlacedVolume,
   { container, image, onWarning }: FillRequest,
 ): Promise<void> {
-  if (!(await isEmpty(source))) return;
+  if (await hasFiles(source)) return;
   const [helper, copy] = [`${container}-fill`, `${source}.filling`];
   // A crash may have left these behind.
   await removeHelper(engine, helper);
@@ -39,7 +40,7 @@ export async function fillVolume(
   }
   const [{ uid }, current] = await Promise.all([stat(copy), stat(source)]);
   const isOwnerNew = uid !== 0 && uid !== current.uid;
-  if (isOwnerNew || !(await isEmpty(copy))) {
+  if (isOwnerNew || (await hasFiles(copy))) {
     await removeDevices(copy).catch(ignore('EACCES'));
     // A folder of root stays writable for all users, like any new volume (R15).
     if (uid === 0) await chmod(copy, 0o777).catch(ignore('EPERM'));
@@ -84,38 +85,16 @@ async function removeDevices(folder: string): Promise<void> {
   }
 }
 
-/** Atomic, and fails if `volume` has files. Returns false if it is a mount point or a link. */
+/** Atomic. Returns false if `volume` is a mount point or a link, or contains anything. */
 async function replace(volume: string, copy: string): Promise<boolean> {
   try {
     await rename(copy, volume);
   } catch (error) {
-    ignore('EBUSY', 'ENOTDIR')(error);
+    ignore('EBUSY', 'ENOTDIR', 'ENOTEMPTY')(error);
     return false;
   }
   await syncFolder(dirname(volume));
   return true;
-}
-
-/** A folder that a program has closed to this user counts as filled. */
-async function isEmpty(folder: string): Promise<boolean> {
-  try {
-    for await (const _ of await opendir(folder)) return false;
-    return true;
-  } catch (error) {
-    ignore('EACCES')(error);
-    return false;
-  }
-}
-
-/** Whether the folder exists and has data. One that is closed to this user counts as filled. */
-export async function hasFiles(folder: string): Promise<boolean> {
-  try {
-    for await (const { name } of await opendir(folder)) if (name !== 'lost+found') return true;
-    return false;
-  } catch (error) {
-    ignore('EACCES', 'ENOENT')(error);
-    return (error as NodeJS.ErrnoException).code === 'EACCES';
-  }
 }
 
 /** Returns a handler that rethrows all errors except those with these codes. */

@@ -13,9 +13,9 @@ import { isEqual } from '../../core/base/equal.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { toAbsolutePath } from '../../core/model/spec/paths.ts';
+import { hasFiles } from '../../io/has-files.ts';
 import { replaceFile, syncFolder } from '../../io/replace-file.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
-import { hasFiles } from './volume-filler.ts';
 
 /** Where each declared volume was mounted last, newest first. */
 const MOUNTS = 'mounts.json';

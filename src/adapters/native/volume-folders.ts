@@ -4,7 +4,7 @@
  * that has them can pass through it.
  */
 import { randomBytes } from 'node:crypto';
-import { chmod, mkdir, open, opendir, readdir, rmdir, stat } from 'node:fs/promises';
+import { chmod, mkdir, open, readdir, rmdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -23,11 +23,12 @@ import {
   VOLUME_PATTERN,
   volumeOwner,
 } from '../../core/model/spec/volume.ts';
+import { hasFiles } from '../../io/has-files.ts';
 import type { Store } from '../../ports/store.ts';
 import type { PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
 import { checkHostFolder } from '../../services/volumes/core/host-folder-check.ts';
-import { HostFolderProbe } from './host-folder-probe.ts';
 import { checkVolume, type VolumeOnDisk } from '../../services/volumes/core/volume-check.ts';
+import { HostFolderProbe } from './host-folder-probe.ts';
 import { fileFailure, ioErrorCode } from './io-errors.ts';
 import { emptyFolder } from './remove-folder.ts';
 import { type UsedVolume, UsedVolumes } from './used-volumes.ts';
@@ -90,7 +91,12 @@ export class FileVolumeFolders implements VolumeFolders {
       const watched = [...new Set(folders)].map(
         (path) => kept?.watched?.find((one) => one.path === path) ?? { path },
       );
-      await this.#used.set(volume, { id: kept?.id ?? createId(), inode: '', folders: all, watched });
+      await this.#used.set(volume, {
+        id: kept?.id ?? createId(),
+        inode: '',
+        folders: all,
+        watched,
+      });
     }).catch(() => undefined);
   }
 
@@ -181,7 +187,7 @@ export class FileVolumeFolders implements VolumeFolders {
       const isPresent = folder === 'present' && id === used.id;
       return { name, id: used.id, state: isPresent ? 'present' : 'missing' };
     }
-    if (folder === 'absent' || (await isEmpty(join(this.#directory, name)))) return null;
+    if (folder === 'absent' || !(await hasFiles(join(this.#directory, name)))) return null;
     return { name, id: id ?? (await this.#writeId(name)), state: 'found' };
   }
 
@@ -191,7 +197,7 @@ export class FileVolumeFolders implements VolumeFolders {
     const inode = await inodeOf(path);
     if (inode === null) return { id, folder: 'absent' };
     // A program may empty its own folder, and an operator may copy one with its data.
-    const isReplaced = used !== undefined && used.inode !== inode && (await isEmpty(path));
+    const isReplaced = used !== undefined && used.inode !== inode && !(await hasFiles(path));
     return { id, folder: isReplaced ? 'replaced' : 'present' };
   }
 
@@ -246,17 +252,6 @@ async function inodeOf(path: string): Promise<string | null> {
   } catch (error) {
     if (ioErrorCode(error) !== 'ENOENT') throw error;
     return null;
-  }
-}
-
-/** A folder that a program has closed to this user counts as filled. */
-async function isEmpty(path: string): Promise<boolean> {
-  try {
-    for await (const { name } of await opendir(path)) if (name !== 'lost+found') return false;
-    return true;
-  } catch (error) {
-    if (ioErrorCode(error) !== 'EACCES') throw error;
-    return false;
   }
 }
 
