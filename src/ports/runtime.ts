@@ -123,7 +123,7 @@ export type StageRequest = Pick<
   StartRequest,
   'assignment' | 'artifacts' | 'secrets' | 'onProgress' | 'onWarning'
 > & {
-  /** Rejects as `placeImageVolumes` would, and creates nothing. Call it under the same condition. */
+  /** For an image with `VOLUME`s: rejects as `placeImageVolumes` would, and creates nothing. */
   readonly checkImageVolumes?: (() => Promise<void>) | undefined;
 };
 

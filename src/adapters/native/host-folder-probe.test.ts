@@ -66,7 +66,7 @@ test('an empty spool may move to another disk, and is protected when it has file
   await expect(reboot().place(db)).rejects.toMatchObject({ code: 'volume_missing' });
 });
 
-test.runIf(process.platform === 'linux')('a folder in memory is never missing', async () => {
+test('a folder in memory is never missing', async () => {
   const memory = mkdtempSync('/dev/shm/tendril-');
   onTestFinished(() => rmSync(memory, { recursive: true }));
   const { db, reboot, sh } = await usedFolder(memory);

@@ -109,7 +109,7 @@ export class InstanceRunner {
     }
   }
 
-  /** Also finds a missing label, secret, volume, host path or device while the old instance still runs. */
+  /** Also finds a missing label, secret, volume or mount while the old instance still runs. */
   async stage(
     { assignment }: Effect<'stageInstance'>,
     onProgress: (input: AgentInput) => void,
