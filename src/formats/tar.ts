@@ -14,6 +14,8 @@ export interface TarHeader {
   readonly modifiedMs: number;
   /** Of a link. */
   readonly target: string;
+  /** Of a device file: its type and numbers, such as `c 1:3` or `b 8:0`. Never written. */
+  readonly device?: string;
 }
 
 export interface TarEntry extends TarHeader {
@@ -28,6 +30,8 @@ const KINDS: Readonly<Record<string, TarHeader['kind']>> = {
   ...{ '': 'file', '0': 'file', '7': 'file' },
   ...{ '1': 'hardlink', '2': 'symlink', '5': 'folder' },
 };
+
+const DEVICE_TYPES: Readonly<Record<string, string>> = { '3': 'c', '4': 'b' };
 
 export const TAR_END: Uint8Array = Buffer.alloc(2 * BLOCK);
 
@@ -71,7 +75,7 @@ export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerat
   const incomplete = () => new CodedError('runtime_failed', 'the archive is incomplete');
   const reader = new ChunkReader(archive, incomplete);
   let extended: Partial<TarHeader> = {};
-  for (let block = await reader.take(BLOCK); block[0] !== 0; block = await reader.take(BLOCK)) {
+  for (let block = await reader.take(BLOCK); !isEnd(block); block = await reader.take(BLOCK)) {
     const type = textIn(block, 156, 1);
     const isExtension = /^[xgLK]$/.test(type);
     const header = { ...parseBlock(block, type), ...(!isExtension && extended) };
@@ -85,6 +89,11 @@ export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerat
     await reader.discard(end - reader.position);
   }
   await reader.discardRest();
+}
+
+/** An empty name is not the end: Go omits all non-ASCII characters from the name in the block. */
+function isEnd(block: Buffer): boolean {
+  return block.every((byte) => byte === 0);
 }
 
 function damaged(): CodedError {
@@ -111,6 +120,7 @@ function formatBlock(header: TarHeader, type: string): Buffer {
 function parseBlock(block: Buffer, type: string): TarHeader {
   // GNU tar has other fields in the place of the prefix, and a blank after `ustar`.
   const prefix = textIn(block, 257, 6) === 'ustar' ? textIn(block, 345, 155) : '';
+  const device = DEVICE_TYPES[type];
   return {
     path: `${prefix && `${prefix}/`}${textIn(block, 0, NAME_BYTES)}`,
     kind: KINDS[type] ?? 'other',
@@ -120,6 +130,7 @@ function parseBlock(block: Buffer, type: string): TarHeader {
     bytes: numberIn(block, 124, 12),
     modifiedMs: 1000 * numberIn(block, 136, 12),
     target: textIn(block, 157, NAME_BYTES),
+    ...(device && { device: `${device} ${numberIn(block, 329, 8)}:${numberIn(block, 337, 8)}` }),
   };
 }
 

@@ -18,7 +18,8 @@ async function importImage(rig: EngineRig): Promise<void> {
   const tar = join(scratch, 'image.tar');
   await writeBusyboxTar(scratch, tar);
   const script = `mkdir -m 700 app; mkdir state; echo hello >app/page; echo seed >state/log
-    ln app/page app/same; ln -s page app/link; mknod app/disk b 8 0; chown -hR 999:999 app
+    ln app/page app/same; ln -s page app/link; mkdir app/dev; mknod app/dev/null c 1 3
+    chown -hR 999:999 app
     tar --numeric-owner -rf ${tar} ./app ./state`;
   execFileSync('sh', ['-ec', script], { cwd: scratch });
   await rig.docker('import', '--change', 'VOLUME /state', tar, IMAGE);
@@ -89,7 +90,8 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
       const script = 'cat /app/link /app/same; echo changed >/app/page';
       expect(await run('db-1', script, { user: '999', volumes })).toBe('hello hello');
       expect(await stat(join(directory, 'data'))).toMatchObject({ uid: 999, mode: 0o40700 });
-      expect(await readdir(join(directory, 'data'))).toEqual(['link', 'page', 'same']);
+      expect(await readdir(join(directory, 'data'))).toEqual(['dev', 'link', 'page', 'same']);
+      expect(await readdir(join(directory, 'data/dev'))).toEqual([]);
       await node.runtime.remove('db-1');
       expect(await run('db-2', 'cat /app/page', { volumes })).toBe('changed');
     });

@@ -10,6 +10,7 @@ import { type ContainerConfig, fingerprintOf, type ImageRequest } from './contai
 import type { ContainerInstance, ContainerInstances } from './container-instances.ts';
 import type { CreateOutcome } from './engine/engine-api.ts';
 import type { InspectedContainer, InspectedImage } from './engine/engine-schemas.ts';
+import type { ImageChecker } from './image-checker.ts';
 import { parseImageReference } from './image-reference.ts';
 import type { ImageTransfers, ImageTransfersComponents } from './image-transfers.ts';
 import type { ImageVolumes } from './image-volumes.ts';
@@ -27,6 +28,7 @@ export class ContainerCreator {
   /** By container: the image that staging has fetched. The start must not pull it again (R19). */
   readonly #staged = new Map<string, string>();
   #transfers: Promise<ImageTransfers> | null = null;
+  #checker: Promise<ImageChecker> | null = null;
 
   constructor(components: ContainerCreatorComponents, instances: ContainerInstances) {
     this.#components = components;
@@ -52,10 +54,13 @@ export class ContainerCreator {
         const created = await engine.inspectContainer(outcome.containerId);
         if (created === null) continue;
         await this.#removeIfDifferent(outcome.config, created);
+        await this.#removeIfUnsafe(created, signal);
         return this.#instances.add(id, outcome.containerId, config);
       }
       const present = await engine.inspectContainer(name);
       if (present === null) continue;
+      // The node may have lost power between creating this container and checking its image.
+      if (present.State.Status === 'created') await this.#removeIfUnsafe(present, signal);
       const fingerprint = fingerprintOf(present.Config.Labels);
       const adopted = await this.#instances.adopt(id, present.Id, present.Config.Labels);
       if (adopted.phase === 'running') return adopted;
@@ -78,13 +83,23 @@ export class ContainerCreator {
     );
   }
 
+  /** Throws unless the image of this new container has passed its check (D12). */
+  async #removeIfUnsafe(container: InspectedContainer, signal: AbortSignal): Promise<void> {
+    try {
+      await (await this.#openChecker()).checkContainer(container, signal);
+    } catch (error) {
+      await this.#components.engine.removeContainer(container.Id);
+      throw error;
+    }
+  }
+
   async #compare({ body }: ContainerConfig, container: InspectedContainer): Promise<string[]> {
     const { findDifferences } = await import('./container-inspection.ts');
     const { isPodman } = await this.#components.engine.version();
     return findDifferences(body, container, isPodman);
   }
 
-  /** Gets the image as `create` would, without creating the container. Null: it is gone again. */
+  /** Gets and checks the image as `create` would, but creates no instance. Null: it is gone. */
   async fetchImage(
     name: string,
     request: ImageRequest,
@@ -95,8 +110,10 @@ export class ContainerCreator {
     const { digest } = parseImageReference(image);
     const found = (await images.inspect(image)) ?? (digest ? await images.inspect(digest) : null);
     if (!found) await this.#pullMissing(request, signal);
+    const fetched = found ?? (await images.inspect(image));
+    if (fetched) await (await this.#openChecker()).checkImage(fetched.Id, name, signal);
     this.#staged.set(name, request.name);
-    return found ?? (await images.inspect(image));
+    return fetched;
   }
 
   /** The instance with this container has been removed. */
@@ -185,6 +202,13 @@ export class ContainerCreator {
   async #pull(image: ImageRequest, signal: AbortSignal): Promise<void> {
     image.onProgress?.(`pulling ${image.name}`);
     await (await this.#openTransfers()).pull(image.name, image.login, signal);
+  }
+
+  #openChecker(): Promise<ImageChecker> {
+    this.#checker ??= import('./image-checker.ts').then(
+      ({ ImageChecker }) => new ImageChecker(this.#components.engine),
+    );
+    return this.#checker;
   }
 
   #openTransfers(): Promise<ImageTransfers> {

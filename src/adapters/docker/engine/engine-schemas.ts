@@ -33,6 +33,8 @@ export type ListedContainer = z.output<typeof containerListSchema>[number];
 /** GET /containers/{id}/json */
 export const containerSchema = z.looseObject({
   Id: text,
+  /** The id of the image. */
+  Image: text,
   Config: z.looseObject({ Labels: labels }),
   State: z.looseObject({
     Status: text,

@@ -11,6 +11,10 @@ export const containerLimits = {
   hostAllowances: 64,
   /** Short requests to the container engine at once. Protects small machines. */
   engineConnections: 8,
+  /** Images whose check for device files a node remembers. Protects memory. */
+  checkedImages: 1_000,
+  /** A path in an image. Protects the check for device files, which a longer path could evade. */
+  imagePathBytes: 3_072,
   /**
    * Time for an answer of the container engine. Protects tendril from an engine that hangs. An
    * engine under load on an SD card can take long.
