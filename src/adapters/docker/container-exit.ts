@@ -40,12 +40,15 @@ export function startRefusal(message: string): CodedError {
     return new CodedError('node_unsuitable', `device ${path}: ${problem}`);
   }
   const [, source] = /bind source path does not exist: (.+)/.exec(message) ?? [];
-  if (source !== undefined)
-    return new CodedError(
-      'runtime_failed',
-      `${source} does not exist on the node; mount its disk, or create it if the service is new`,
-    );
-  return new CodedError('runtime_failed', message);
+  return source === undefined ? new CodedError('runtime_failed', message) : missingSource(source);
+}
+
+/** `source`: the host path of a mount. */
+export function missingSource(source: string): CodedError {
+  return new CodedError(
+    'runtime_failed',
+    `${source} does not exist on the node; mount its disk, or create it if the service is new`,
+  );
 }
 
 function isMissingProgram(message: string): boolean {

@@ -5,6 +5,7 @@ import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { StageRequest } from '../../ports/runtime.ts';
 import { NODE_LABEL } from './container-config.ts';
+import { missingSource } from './container-exit.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import type { InspectedImage } from './engine/engine-schemas.ts';
 
@@ -21,12 +22,11 @@ export interface MountCheck extends Pick<StageRequest, 'checkImageVolumes'> {
 export async function checkMounts(engine: EngineApi, check: MountCheck): Promise<void> {
   const { checkImageVolumes, image, spec } = check;
   if (hasUncoveredVolume(image, spec)) await checkImageVolumes?.();
-  for (const { source } of spec.mounts) await requireSource(engine, check, source);
+  for (const { source } of spec.mounts)
+    if (await isAbsent(engine, check, requirePath(source, 'host'))) throw missingSource(source);
   for (const { source } of spec.devices ?? [])
-    await requireSource(engine, check, source).catch((error: unknown) => {
-      if (!(error instanceof CodedError) || !error.message.includes(source)) throw error;
+    if (await isAbsent(engine, check, requirePath(source, 'device')))
       throw new CodedError('node_unsuitable', `device ${source}: no such file or directory`);
-    });
 }
 
 function hasUncoveredVolume(image: InspectedImage, spec: ContainerSpec): boolean {
@@ -40,27 +40,43 @@ function hasUncoveredVolume(image: InspectedImage, spec: ContainerSpec): boolean
 
 /**
  * The engine may see a path that this process cannot, for example when Tendril itself runs in a
- * container. So the engine has the last word: it creates a container that is never started.
+ * container, so the engine has the last word. At creation, Docker checks only mounts. Podman checks
+ * only devices, and would create the source of a mount.
  */
-async function requireSource(
-  engine: EngineApi,
-  { container, image }: MountCheck,
-  source: string,
-): Promise<void> {
-  const Source = requirePath(source, 'host');
-  const isVisible = await access(Source).then(
+async function isAbsent(engine: EngineApi, check: MountCheck, path: string): Promise<boolean> {
+  const isVisible = await access(path).then(
     () => true,
     () => false,
   );
-  if (isVisible) return;
+  if (isVisible) return false;
+  const hostConfig = (await engine.version()).isPodman
+    ? { Devices: [{ PathOnHost: path, PathInContainer: '/dev/check', CgroupPermissions: 'r' }] }
+    : { Mounts: [{ Type: 'bind', Source: path, Target: '/tendril-check', ReadOnly: true }] };
+  try {
+    await tryToCreate(engine, check, hostConfig);
+    return false;
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error;
+    // Any other refusal concerns the check itself, such as a folder in the place of a device.
+    return [`${path} does not exist`, `${path}: no such file`].some((phrase) =>
+      error.message.includes(phrase),
+    );
+  }
+}
+
+/** Creates and removes a container that never starts. Rejects if the engine refuses it. */
+async function tryToCreate(
+  engine: EngineApi,
+  { container, image }: MountCheck,
+  hostConfig: object,
+): Promise<void> {
   const name = `${container}-check`;
   await engine.removeContainer(name); // a crash may have left it behind
-  const Mounts = [{ Type: 'bind', Source, Target: '/tendril-check', ReadOnly: true }];
   await engine.createContainer(name, {
     Image: image.Id,
     Entrypoint: ['/dev/null'],
     Labels: { [NODE_LABEL]: '' }, // otherwise the container inherits this label from its image
-    HostConfig: { Mounts, NetworkMode: 'none' },
+    HostConfig: { ...hostConfig, NetworkMode: 'none' },
   });
   await engine.removeContainer(name);
 }
