@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { VirtualClock } from '../adapters/memory/clock.ts';
 import { summaryOfNode } from '../core/capacity/summaries.ts';
 import { poolNode } from '../features/micro-clouds/core/pool.ts';
-import { callChild } from './child-api.ts';
+import { callChild } from '../io/node-client.ts';
 import {
   type ApiRig,
   begin,

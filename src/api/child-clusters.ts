@@ -3,6 +3,7 @@
  * names: the node n2 of the cluster garching is `garching/n2` here.
  */
 
+import type { IncomingMessage } from 'node:http';
 import type * as z from 'zod/mini';
 import { limits } from '../core/base/limits/limits.ts';
 import { isConnected } from '../core/model/child-state.ts';
@@ -10,9 +11,9 @@ import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError, type ErrorDetail, withoutTitle } from '../core/model/errors.ts';
 import { validate } from '../core/model/validation.ts';
 import type { ChildView } from '../core/model/views/views.ts';
+import { BodyTooLarge, readBody } from '../io/http-client.ts';
 import { viewsOf } from './access/listings.ts';
 import type { UserBackend } from './access/user-backend.ts';
-import { readAnswer } from './child-api.ts';
 import type { RouteContext } from './context.ts';
 import { errorBodySchema, type NodeList, nodeListSchema } from './schemas.ts';
 
@@ -104,7 +105,6 @@ export async function listOf<L>(
   try {
     const { status, body } = await callWithin(context, {
       child: child.name,
-      isNode: child.kind === 'node',
       method: 'GET',
       path: `${path}?${parameters}`,
       withinMs,
@@ -121,7 +121,6 @@ export async function listOf<L>(
 
 interface ChildRequest {
   readonly child: string;
-  readonly isNode?: boolean;
   readonly method: string;
   readonly path: string;
   readonly body?: unknown;
@@ -155,7 +154,7 @@ async function callWithin(
   };
   const call = async () => {
     const text = body === undefined ? undefined : JSON.stringify(body);
-    const answer = await context.backend[request.isNode ? 'callNode' : 'callCluster']({
+    const answer = await context.backend.callCluster({
       child,
       method,
       path,
@@ -163,13 +162,29 @@ async function callWithin(
       body: text,
       signal: controller.signal,
     });
-    return { status: answer.statusCode ?? 502, body: await readAnswer(answer, child) };
+    return { status: answer.statusCode ?? 502, body: await readJson(answer, child) };
   };
   try {
     return await Promise.race([call(), late]);
   } finally {
     cancelTimer();
     request.signal.removeEventListener('abort', abort);
+  }
+}
+
+/** Resolves to the parsed JSON. Rejects above `limits.responseBodyBytes`. */
+async function readJson(answer: IncomingMessage, child: string): Promise<unknown> {
+  try {
+    return JSON.parse((await readBody(answer, limits.responseBodyBytes)).toString());
+  } catch (error) {
+    if (error instanceof BodyTooLarge)
+      throw new CodedError('too_large', `the response from cluster ${child}`);
+    throw new CodedError(
+      'unreachable',
+      `the response from cluster ${child} is incomplete`,
+      [],
+      error,
+    );
   }
 }
 

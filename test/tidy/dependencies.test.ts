@@ -151,6 +151,7 @@ const LAYER_OF_LIST: Readonly<Record<string, string>> = {
   'api.ts': 'api',
   'cli.ts': 'cli',
   'effects.ts': 'node',
+  'node-calls.ts': 'node',
 };
 
 const FOLDER_FILES_MAX = 32;

@@ -1,9 +1,8 @@
 /** Reads a large answer over HTTPS while it arrives. All failures are `CodedError`s. */
-import type { IncomingMessage } from 'node:http';
-import { PassThrough, pipeline } from 'node:stream';
 import { limits } from '../../core/base/limits/limits.ts';
+import { asCoded, chunksOf, readResponse } from '../../io/api-responses.ts';
 import { createAgent, sendRequest } from '../../io/http-client.ts';
-import { asCoded, type HttpsCall, parseUrl, readAnswer, tlsOf } from './call.ts';
+import { type HttpsCall, parseUrl, tlsOf } from './call.ts';
 
 /** Connections are used again, because a folder can have thousands of small files. */
 const agent = createAgent('https:', { keepAlive: true });
@@ -21,25 +20,6 @@ export async function download(wanted: Download): Promise<AsyncIterable<Uint8Arr
     agent,
     idleTimeoutMs: limits.blobIdleMs,
   }).catch((error: unknown) => Promise.reject(asCoded(error, host)));
-  if (response.statusCode !== 200) await readAnswer(response, host); // throws
+  if (response.statusCode !== 200) await readResponse(response, host); // throws
   return chunksOf(response, host);
-}
-
-/**
- * The body of an answer. What arrives while the reader is busy is one chunk, so it writes few large
- * ones to its disk.
- */
-export async function* chunksOf(
-  response: IncomingMessage,
-  host: string,
-): AsyncGenerator<Uint8Array> {
-  const buffer = new PassThrough({ highWaterMark: limits.blobPieceBytes });
-  pipeline(response, buffer, () => undefined); // its error is that of the buffer
-  try {
-    for await (const chunk of buffer) yield chunk as Buffer;
-  } catch (error) {
-    throw asCoded(error, host);
-  } finally {
-    response.destroy();
-  }
 }

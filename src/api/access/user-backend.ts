@@ -7,6 +7,7 @@
  */
 
 import type { IncomingMessage } from 'node:http';
+import type { Duplex } from 'node:stream';
 import type { Permission } from '../../core/access/permissions.ts';
 import { isAllowed, type Principal, type Scope } from '../../core/access/principal.ts';
 import {
@@ -29,9 +30,9 @@ import { definitionOf } from '../../core/orchestrator/requests/requests.ts';
 import type { BlobAccess } from '../../features/artifacts/api/blob-access.ts';
 import type { Sender } from '../../features/audit/core/schema.ts';
 import type { RunSelection } from '../../features/tasks/core/run-view.ts';
+import { type ChildCall, callChild } from '../../io/node-client.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import type { Backend } from '../backend.ts';
-import { type ChildCall, callChild } from '../child-api.ts';
 import { refusalError } from '../errors.ts';
 import { forwardingHeaders } from './forwarding.ts';
 import { Listings, viewsOf } from './listings.ts';
@@ -330,12 +331,11 @@ export class UserBackend implements Omit<Backend, Internal> {
     return callChild((name) => backend.dialChild(name), { ...call, headers });
   }
 
-  /** A node knows no users. So the route chooses the path, and filters the answer. */
-  async callNode(call: ChildCall): Promise<IncomingMessage> {
-    if (this.child(call.child)?.kind !== 'node')
-      throw new CodedError('not_found', `node ${call.child}`);
-    return callChild((name) => this.#backend.dialChild(name), call);
-  }
+  /** A node knows no users. So the route chooses the call, and filters the response. */
+  readonly dialNode = async (name: string): Promise<Duplex> => {
+    if (this.child(name)?.kind !== 'node') throw new CodedError('not_found', `node ${name}`);
+    return this.#backend.dialChild(name);
+  };
 
   #isReplica(child: string): boolean {
     return this.#backend.status().group?.replicas.some(({ name }) => name === child) === true;

@@ -1,15 +1,17 @@
 /** Finds the child that has the output of an instance or a task, and reads it from there. */
 
-import { type Duplex, Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import { sleep } from '../../async/sleep.ts';
 import type { Scope } from '../../core/access/principal.ts';
 import { scopeOfInstance, scopeOfRun } from '../../core/access/scopes.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { parentKey } from '../../core/base/parent-key.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { READ_LOGS } from '../../core/model/messages/logs-call.ts';
 import type { InstanceRecord } from '../../core/orchestrator/state/records.ts';
 import { instanceToRead } from '../../core/orchestrator/views/views.ts';
 import { outputOn, taskToRead } from '../../features/tasks/core/run-views.ts';
+import type { CallNode } from '../../io/node-client.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
@@ -20,25 +22,14 @@ const NEXT_COPY_POLL_MS = 250;
 export interface InstanceOutputsComponents {
   readonly clock: Clock;
   readonly driver: OrchestratorDriver;
-  readonly dialChild: (child: string) => Promise<Duplex>;
-  /** Reads the output of an instance over a connection that its child has dialled. */
-  readonly readLogs: (
-    connection: Duplex,
-    instance: string,
-    options: LogQuery,
-    node?: string,
-  ) => Promise<Readable>;
-  /** The same for the node in this process. Null without one. */
-  readonly readLocalLogs: ((instance: string, options: LogQuery) => Readable) | null;
+  readonly callNode: CallNode;
 }
 
 export class InstanceOutputs {
   readonly #components: InstanceOutputsComponents;
-  readonly #localNode: string | null;
 
-  constructor(components: InstanceOutputsComponents, localNode: string | null) {
+  constructor(components: InstanceOutputsComponents) {
     this.#components = components;
-    this.#localNode = localNode;
   }
 
   /**
@@ -112,9 +103,9 @@ export class InstanceOutputs {
     options: LogQuery,
     node?: string,
   ): Promise<Readable> {
-    const { dialChild, readLogs, readLocalLogs } = this.#components;
-    if (child === this.#localNode && readLocalLogs) return readLocalLogs(instance, options);
-    return readLogs(await dialChild(child), instance, options, node);
+    const { follow, previous, signal, sinceMs, tailLines: tail, timestamps } = options;
+    const input = { id: instance, follow, tail, sinceMs, timestamps, previous, node };
+    return Readable.from(await this.#components.callNode(child, READ_LOGS, input, { signal }));
   }
 
   /** The node of an instance keeps its last output for a day after it was removed. */

@@ -61,6 +61,7 @@ export interface BackendComponents
     InstanceOutputsComponents,
     StatusViewComponents,
     VolumeDeletionComponents {
+  readonly dialChild: (child: string) => Promise<Duplex>;
   readonly metrics: (withServices: boolean) => Promise<string>;
   /** Null if the operator gave no file. */
   readonly positions: UserPositions | null;
@@ -87,10 +88,7 @@ export class OrchestratorBackend {
     this.#init = init;
     this.#authenticator = new Authenticator(components);
     this.#runEnds = new RunEnds(components.driver);
-    this.#outputs = new InstanceOutputs(
-      { ...components, dialChild: (child) => this.dialChild(child) },
-      init.localNode,
-    );
+    this.#outputs = new InstanceOutputs(components);
     this.#checker = new RequestChecker(
       { ...components, children: () => this.children() },
       init.localNode,

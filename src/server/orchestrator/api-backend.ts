@@ -1,6 +1,5 @@
 /** Connects what the API reads and writes with a running replica. */
 
-import { Readable } from 'node:stream';
 import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
 import type { UplinkCounters } from '../../adapters/mqtt/payload.ts';
 import { certificateFingerprint } from '../../adapters/tls/fingerprint.ts';
@@ -11,17 +10,16 @@ import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator
 import type { ArtifactService } from '../../features/artifacts/node/artifact-service.ts';
 import { scheduleProblem } from '../../features/tasks/node/cron/schedule-problem.ts';
 import { verifySiteToken } from '../../formats/site-tokens.ts';
+import { callNode } from '../../io/node-client.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { PolicyModule } from '../../ports/policy-module.ts';
 import type { UserPositions } from '../../ports/user-positions.ts';
 import type { PublishedServices } from '../../services/connections/node/published-services.ts';
 import type { Relay } from '../../services/connections/node/relay.ts';
-import { deleteChildVolume } from '../../services/volumes/node/child-volume.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 import type { LocalNode } from '../worker/local-node.ts';
 import { dialChild } from './dial-child.ts';
-import { readInstanceLogs } from './instance-logs.ts';
 import type { Logins } from './logins.ts';
 import type { Metrics } from './metrics.ts';
 import type { ParentConnection } from './parent-connection.ts';
@@ -69,14 +67,10 @@ export function createBackend(
       // In a group, a replica whose disk is full exits instead, and another one leads.
       isReserveLow: () => components.reserve.isLow && group.otherVoters.length === 0,
       dialChild: (child) => dialChild(components, child),
-      readLogs: (connection, instance, options, node) =>
-        readInstanceLogs(clock, connection, instance, options, node),
-      readLocalLogs:
-        localNode && ((instance, options) => Readable.from(localNode.readLogs(instance, options))),
-      deleteVolumeAt: (child, owner, name) =>
+      callNode: (child, call, input, options) =>
         child === localNode?.name
-          ? localNode.removeVolume(owner, name)
-          : deleteChildVolume({ clock, dial: (at) => backend.dialChild(at) }, child, owner, name),
+          ? localNode.server.call(call, input, options?.signal)
+          : callNode({ clock, dial: (at) => backend.dialChild(at) }, child, call, input, options),
       oidcUserOf: (token) => components.logins.userOf(token),
       verifySiteToken: (token, siteKey) =>
         verifySiteToken(token, siteKey, certificateFingerprint(identity.replica.caPem)),

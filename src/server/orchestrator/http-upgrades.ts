@@ -152,7 +152,7 @@ function connectToChild(
   connection: Duplex,
 ): void {
   connection.on('error', () => connection.destroy());
-  if (child === localNode?.name) localNode.serve(connection);
+  if (child === localNode?.name) localNode.server.serve(connection);
   else
     streams.dial(child).then(
       (stream) => join(connection, stream),

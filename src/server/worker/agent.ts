@@ -1,7 +1,6 @@
 /** Starts the agent of this machine, with its runtimes, its capacity and its link to the parent. */
 
 import { existsSync } from 'node:fs';
-import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { ContainerRuntime } from '../../adapters/docker/container-runtime.ts';
@@ -28,26 +27,23 @@ import type { LoadFile } from '../../adapters/os-meter/load-file.ts';
 import { OsDevices } from '../../adapters/os-meter/os-devices.ts';
 import { OsMeter } from '../../adapters/os-meter/os-meter.ts';
 import type { PositionFile } from '../../adapters/os-meter/position-file.ts';
-import { ChildHttp } from '../../adapters/streams/child-http.ts';
 import { openText } from '../../adapters/tls/child-sealer.ts';
 import { InstanceSockets } from '../../adapters/tmpfs/instance-sockets.ts';
 import { TmpfsSecretFiles } from '../../adapters/tmpfs/secret-files.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type Labels, withChanges } from '../../core/model/labels.ts';
-import type { ConnectionView } from '../../core/model/messages/connections.ts';
-import type { BlobReference } from '../../core/model/spec/artifact.ts';
 import { AgentDriver } from '../../drivers/agent/agent-driver.ts';
 import type { ParentLinkComponents } from '../../drivers/parent-link.ts';
 import type { OpenArtifacts } from '../../features/artifacts/node/artifact-loader.ts';
 import type { ObjectSocketSupport } from '../../features/artifacts/node/object-sockets.ts';
-import type { NodeTop } from '../../features/debug/core/top.ts';
 import type { TaskSupport } from '../../features/tasks/node/task-loader.ts';
+import { type NodeCallHandler, NodeServer } from '../../io/node-server.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LatencyProbe } from '../../ports/latency-probe.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { MachineInventory } from '../../ports/meter.ts';
 import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
-import type { Detection, LogQuery, Runtime } from '../../ports/runtime.ts';
+import type { Detection, Runtime } from '../../ports/runtime.ts';
 import type { Store } from '../../ports/store.ts';
 import {
   AgentConnections,
@@ -62,20 +58,14 @@ import { systemRandom } from '../random.ts';
 import { allowOptimiser } from '../up/optimiser.ts';
 import { ownAddress } from '../up/own-address.ts';
 import type { Profile } from '../up/profile.ts';
+import type { NodeCallContext } from './call-handlers.ts';
 import { NodeLogs } from './node-logs.ts';
 
 export interface RunningAgent {
   /** All that this program supports, also those that this machine lacks. */
   readonly runtimes: readonly (Detection & { readonly name: string })[];
-  readLogs(id: string, query: LogQuery): AsyncIterable<Uint8Array>;
-  readBlob(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
-  /** From the parent, unless it is here. */
-  fetchBlob(blob: BlobReference): Promise<AsyncIterable<Uint8Array>>;
-  /** Deletes the data. Rejects with `conflict` while an instance uses it. */
-  removeVolume(owner: string, name: string): Promise<void>;
+  callHandlers(): Promise<readonly NodeCallHandler[]>;
   serveTunnel(socket: Duplex, head: Buffer): Promise<void>;
-  connections(): Promise<readonly ConnectionView[]>;
-  top(): Promise<NodeTop>;
   stop(): Promise<void>;
 }
 
@@ -96,6 +86,7 @@ export interface AgentComponents {
   readonly openArtifacts: OpenArtifacts;
   readonly request: RequestParent;
   readonly openConnections: OpenConnections;
+  readonly openUpgrader?: NodeCallContext['openUpgrader'];
 }
 
 export interface AgentSettings {
@@ -116,7 +107,7 @@ export async function startAgent(
   components: AgentComponents,
   settings: AgentSettings,
 ): Promise<RunningAgent> {
-  const { clock, logger } = components;
+  const { clock, logger, openUpgrader } = components;
   const images = new PulledImages(new FileStore(join(settings.machine.directory, 'images')));
   const cleaner = new ImageCleaner({ clock, images, logger }, settings.dockerHost);
   const runtimes = createRuntimes({ clock, images }, settings);
@@ -164,17 +155,15 @@ export async function startAgent(
   const logs = new NodeLogs({ agent: driver, clock, removedOutputs });
   return {
     runtimes: detections,
-    readLogs: (id, query) => logs.read(id, query),
-    readBlob: (blob, from) => driver.artifacts.read(blob, from),
-    fetchBlob: (blob) => driver.artifacts.fetch(blob),
-    removeVolume: (owner, name) => driver.volumes.remove(owner, name),
+    callHandlers: async () => {
+      const { createCallHandlers } = await import('./call-handlers.ts');
+      return createCallHandlers({ clock, connections, driver, logger, logs, openUpgrader });
+    },
     serveTunnel: (socket, head) =>
       connections.serve(socket, head, {
         serveDebug: (request) => void debug().then((one) => one.serve(request)),
         serveMigration: (request) => void migrations.load().then((one) => one.serve(request)),
       }),
-    top: async () => (await debug()).top(),
-    connections: () => connections.views(),
     stop: async () => {
       cleaner.close();
       logs.close();
@@ -341,26 +330,17 @@ export function warningsOf(runtimes: RunningAgent['runtimes']): readonly string[
   return [...new Set(runtimes.flatMap(({ warning }) => warning ?? []))];
 }
 
-/** Answers the parent's requests for output and files, over connections that this node dials. */
-export function serveStreams(
-  running: () => RunningAgent | null,
-  upgrade?: (order: IncomingMessage, agent: RunningAgent) => Promise<unknown>,
-): ChildHttp {
-  const agent = (): RunningAgent => {
-    const present = running();
-    if (!present) throw new CodedError('unavailable', 'the node is starting');
-    return present;
-  };
-  return new ChildHttp({
-    readLogs: (id, query) => agent().readLogs(id, query),
-    readBlob: async (blob, from) => agent().readBlob(blob, from),
-    removeVolume: async (owner, name) => agent().removeVolume(owner, name),
-    upgrade: upgrade && (async (order) => upgrade(order, agent())),
-    readTop: async () => agent().top(),
-    readConnections: async () => agent().connections(),
+/** `running`: null while the node is starting. */
+export function createNodeServer(running: () => RunningAgent | null): NodeServer {
+  return new NodeServer({
+    handlers: async () => {
+      const agent = running();
+      if (!agent) throw new CodedError('unavailable', 'the node is starting');
+      return agent.callHandlers();
+    },
     serveTunnel: (socket, head) => {
-      const present = running();
-      if (present) void present.serveTunnel(socket, head);
+      const agent = running();
+      if (agent) void agent.serveTunnel(socket, head);
       else socket.destroy();
     },
   });

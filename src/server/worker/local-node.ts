@@ -4,13 +4,11 @@
  * (drivers/replica/local-parent.ts).
  */
 import { randomBytes } from 'node:crypto';
-import type { Duplex } from 'node:stream';
 import type { MemoryDownlink } from '../../adapters/memory/uplink.ts';
 import { MqttUplink } from '../../adapters/mqtt/uplink.ts';
 import { publicKeyOf } from '../../adapters/tls/child-sealer.ts';
 import { dialOptions } from '../../adapters/tls/dial.ts';
 import { Addresses } from '../../core/base/addresses.ts';
-import { CodedError } from '../../core/model/errors.ts';
 import type { Verdict } from '../../core/swim/contract.ts';
 import { closeAll } from '../../drivers/close-all.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
@@ -25,7 +23,6 @@ import {
 import { MemberGossip } from '../../features/micro-clouds/node/member-gossip.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
-import type { LogQuery } from '../../ports/runtime.ts';
 import type { Uplink } from '../../ports/uplink.ts';
 import { requestTo } from '../membership.ts';
 import { ensureLocalMember, type FirstStartComponents } from '../orchestrator/first-start.ts';
@@ -36,7 +33,7 @@ import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { isAnyAddress, parseListen } from '../up/listen.ts';
 import type { Profile } from '../up/profile.ts';
-import { type InstanceHome, type RunningAgent, serveStreams, startAgent } from './agent.ts';
+import { createNodeServer, type InstanceHome, type RunningAgent, startAgent } from './agent.ts';
 
 export interface LocalNodeComponents extends FirstStartComponents {
   readonly clock: Clock;
@@ -61,6 +58,8 @@ export interface LocalNodeInit {
 
 export class LocalNode implements Subsystem {
   readonly name: string;
+  /** Replicas use it too: this one directly, and others over a connection that they have made. */
+  readonly server = createNodeServer(() => this.#agent);
   readonly #components: LocalNodeComponents;
   readonly #init: LocalNodeInit;
   readonly #uplink = new SwitchingUplink();
@@ -68,7 +67,6 @@ export class LocalNode implements Subsystem {
   #remote: { readonly url: string; readonly uplink: MqttUplink } | null = null;
   #agent: RunningAgent | null = null;
   #gossip: MemberGossip | null = null;
-  readonly #http = serveStreams(() => this.#agent);
 
   constructor(components: LocalNodeComponents, init: LocalNodeInit) {
     this.#components = components;
@@ -133,26 +131,8 @@ export class LocalNode implements Subsystem {
     await closeAll([
       () => this.#agent?.stop(),
       () => this.#gossip?.stop(),
-      () => this.#http.close(),
+      () => this.server.close(),
     ]);
-  }
-
-  /** Serves another replica, over a connection that it has made. */
-  serve(connection: Duplex): void {
-    this.#http.serve(connection);
-  }
-
-  readLogs(id: string, query: LogQuery): AsyncIterable<Uint8Array> {
-    return this.#running.readLogs(id, query);
-  }
-
-  async removeVolume(owner: string, name: string): Promise<void> {
-    await this.#running.removeVolume(owner, name);
-  }
-
-  get #running(): RunningAgent {
-    if (!this.#agent) throw new CodedError('unavailable', 'the node is starting');
-    return this.#agent;
   }
 
   #followGroup(): void {
@@ -181,7 +161,7 @@ export class LocalNode implements Subsystem {
     const { logger, identity } = this.#components;
     try {
       const { dialBack } = await import('../../adapters/streams/dial-back.ts');
-      this.#http.serve(await dialBack(this.#parentUrl, stream, dialOptions(identity.node)));
+      this.server.serve(await dialBack(this.#parentUrl, stream, dialOptions(identity.node)));
     } catch (error) {
       logger.warn({ problem: String(error) }, 'no stream to the orchestrator');
     }

@@ -10,7 +10,7 @@ import { openMembership, type ParentMembership } from '../membership.ts';
 import { type Subsystem, startSubsystems } from '../subsystem.ts';
 import type { NodeComponents, NodeParts, NodeSettings } from '../up/run-node.ts';
 import { observeRefusals, type RefusalAwareUplink } from '../up/up-refusal.ts';
-import { type RunningAgent, serveStreams, startAgent } from './agent.ts';
+import { createNodeServer, type RunningAgent, startAgent } from './agent.ts';
 
 export async function startWorker(
   components: NodeComponents,
@@ -49,10 +49,7 @@ class WorkerAgent implements Subsystem {
   readonly #components: WorkerAgentComponents;
   readonly #settings: NodeSettings;
   #agent: RunningAgent | null = null;
-  readonly #http = serveStreams(
-    () => this.#agent,
-    async (order, agent) => (await this.#settings.openUpgrader()).receive(order, agent.fetchBlob),
-  );
+  readonly #server = createNodeServer(() => this.#agent);
 
   constructor(components: WorkerAgentComponents, settings: NodeSettings) {
     this.#components = components;
@@ -75,6 +72,7 @@ class WorkerAgent implements Subsystem {
           return openNodeArtifacts({ clock, membership, used }, this.#settings.machine.directory);
         },
         request: membership.request,
+        openUpgrader: this.#settings.openUpgrader,
         openConnections: async (components) => {
           const { NodeConnections } = await import(
             '../../services/connections/node/node-connections.ts'
@@ -96,13 +94,13 @@ class WorkerAgent implements Subsystem {
   }
 
   async stop(): Promise<void> {
-    await closeAll([() => this.#agent?.stop(), () => this.#http.close()]);
+    await closeAll([() => this.#agent?.stop(), () => this.#server.close()]);
   }
 
   async #dialBack(stream: string): Promise<void> {
     const { membership, logger } = this.#components;
     try {
-      this.#http.serve(await membership.dialBack(stream));
+      this.#server.serve(await membership.dialBack(stream));
     } catch (error) {
       logger.warn({ problem: String(error) }, 'no stream to the orchestrator');
     }

@@ -3,8 +3,6 @@ import * as z from 'zod/mini';
 
 /** Where a tunnel is requested. */
 export const TUNNEL_PATH = '/v1/tunnel';
-/** Where a node lists the connections of its instances. */
-export const CONNECTIONS_PATH = '/v1/connections';
 
 /**
  * The headers of a stream: the instance that connects, the service that it uses, and the instance

@@ -7,10 +7,11 @@
 import { createHash } from 'node:crypto';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+import { callNode, type NodeDialer } from '../../../io/node-client.ts';
+import { READ_BLOB } from '../core/node-calls.ts';
 import type { BlobSource } from './blob-cache.ts';
-import { type ChildBlobComponents, readChildBlob } from './child-blob.ts';
 
-export interface BlobOffersComponents extends ChildBlobComponents {
+export interface BlobOffersComponents extends NodeDialer {
   /** Stores the blob. It has to use `sourcesOf`. */
   readonly obtain: (blob: BlobReference) => Promise<void>;
   readonly mayRead: (child: string, sha256: string) => Promise<boolean>;
@@ -110,7 +111,8 @@ export class BlobOffers {
   async #read(offer: BlobOffer, from: number): Promise<AsyncIterable<Uint8Array>> {
     const { blob, child } = offer;
     try {
-      return offer.record(await readChildBlob(this.#components, child, blob, from), from);
+      const input = { sha256: blob.sha256, bytes: blob.bytes, from };
+      return offer.record(await callNode(this.#components, child, READ_BLOB, input), from);
     } catch (error) {
       if (!(error instanceof CodedError) || !MISSING.includes(error.code)) throw error;
       offer.isWithdrawn = true;

@@ -9,7 +9,6 @@
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { sendBytes, sendError } from '../../../adapters/streams/http-responses.ts';
 import { PipelineLimit } from '../../../adapters/tls/pipeline-limit.ts';
 import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -19,6 +18,7 @@ import { type ObjectView, objectKeySchema, objectViewSchema } from '../../../cor
 import { blobOf } from '../../../core/model/spec/artifact.ts';
 import { validate } from '../../../core/model/validation.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
+import { sendBytes, sendError } from '../../../io/http-responses.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { RequestParent } from '../../../server/membership.ts';

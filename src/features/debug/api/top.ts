@@ -4,11 +4,12 @@ import { type ChildContext, listOf } from '../../../api/child-clusters.ts';
 import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
 import { integerText } from '../../../api/schemas.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { isConnected } from '../../../core/model/child-state.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import type { ChildView, InstanceView } from '../../../core/model/views/views.ts';
-import { nodeTopSchema, TOP_PATH, type TopView, topViewSchema } from '../core/top.ts';
-
-/** Each level has a share of it. It is below the time after which clients try another replica. */
-const WITHIN_MS = 4_000;
+import { callNode } from '../../../io/node-client.ts';
+import { READ_TOP } from '../core/node-calls.ts';
+import { type NodeTop, TOP_PATH, type TopView, topViewSchema } from '../core/top.ts';
 
 /** Those that the user sees, by id. */
 type VisibleInstances = ReadonlyMap<string, InstanceView>;
@@ -26,7 +27,7 @@ export function topRoute(api: Api, context: RouteContext): void {
       },
       config: { permission: 'nodes.read', reachesClusters: true },
     },
-    async ({ backend, query: { withinMs = WITHIN_MS } }, reply) => {
+    async ({ backend, query: { withinMs = READ_TOP.timeoutMs } }, reply) => {
       const { signal } = callSignal(reply, context.clock);
       // Nodes in a formed cluster are in the answer of that cluster.
       const waiting = backend.children().filter(({ state }) => state !== 'used');
@@ -53,18 +54,25 @@ async function topOf(
   call: { readonly withinMs: number; readonly signal: AbortSignal },
 ): Promise<TopView> {
   const { name } = child;
-  const request = { ...call, path: TOP_PATH };
   const missing = (reason: string) => ({
     nodes: [],
     instances: [],
     unanswered: [{ name, reason }],
   });
   if (child.kind === 'cluster') {
-    const top = await listOf(context, child, { ...request, schema: topViewSchema });
+    const top = await listOf(context, child, { ...call, path: TOP_PATH, schema: topViewSchema });
     return typeof top === 'string' ? missing(top) : inCluster(visible, name, top);
   }
-  const top = await listOf(context, child, { ...request, schema: nodeTopSchema });
-  if (typeof top === 'string') return missing(top);
+  if (!isConnected(child)) return missing(`it is ${child.state}`);
+  const dialer = { clock: context.clock, dial: context.backend.dialNode };
+  const options = { signal: call.signal, timeoutMs: call.withinMs };
+  let top: NodeTop;
+  try {
+    top = await callNode(dialer, name, READ_TOP, {}, options);
+  } catch (error) {
+    if (error instanceof CodedError) return missing(error.message);
+    throw error;
+  }
   const instances = top.instances.flatMap((use) => {
     const instance = visible.get(use.id);
     if (instance?.child !== name) return [];

@@ -1,7 +1,6 @@
 /** Passes the orders of an upgrade to the nodes and the replicas of an orchestrator (ADR 0035). */
 
-import { asCoded, call, readAnswer } from '../../../adapters/tls/call.ts';
-import { callChild } from '../../../api/child-api.ts';
+import { call } from '../../../adapters/tls/call.ts';
 import type { UpgradeRouter } from '../../../api/context.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -10,16 +9,15 @@ import { validate } from '../../../core/model/validation.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import { withActor } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import { callNode } from '../../../io/node-client.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { type ChildDialer, dialChild } from '../../../server/orchestrator/dial-child.ts';
 import type { NodeSettings } from '../../../server/up/run-node.ts';
 import type { ArtifactService } from '../../artifacts/node/artifact-service.ts';
 import type { Sender } from '../../audit/core/schema.ts';
 import { upgradeEventOf } from '../core/events.ts';
+import { ORDER_UPGRADE } from '../core/node-calls.ts';
 import { type UpgradeOrder, type UpgradeReport, upgradeReportSchema } from '../core/schema.ts';
-
-/** A node answers each order at once. */
-const ANSWER_TIMEOUT_MS = 20_000;
 
 export interface UpgradeServiceComponents extends ChildDialer {
   readonly clock: Clock;
@@ -52,14 +50,11 @@ export class UpgradeService implements UpgradeRouter {
       const details = { version, sha256: file.sha256 };
       await driver.submit({ type: 'recordAction', ...record, details }, undefined, sender);
     }
-    const answer = await this.#deliver(node, order);
-    const report = validate(tolerant(upgradeReportSchema), answer);
-    if (!report.ok)
-      throw new CodedError('unreachable', `this version does not understand the answer of ${node}`);
-    const event = upgradeEventOf(node, order, report.value);
+    const report = await this.#deliver(node, order);
+    const event = upgradeEventOf(node, order, report);
     if (event !== null)
       driver.recordEvent({ ...event, message: withActor(event.message, sender?.name) });
-    return report.value;
+    return report;
   }
 
   /** A version has reported back when its announcement has gone through the log of the group. */
@@ -77,31 +72,25 @@ export class UpgradeService implements UpgradeRouter {
     this.#components.driver.restartExpected(child);
   }
 
-  #deliver(node: string, order: UpgradeOrder): Promise<unknown> {
-    const { core, group, identity } = this.#components;
+  async #deliver(node: string, order: UpgradeOrder): Promise<UpgradeReport> {
+    const { clock, core, group, identity } = this.#components;
     if (node === this.#init.profile.name) return this.carryOut(order);
     const replica = group.replicaNamed(node);
     if (replica !== null) {
       const [url, trust] = [group.dialUrl(replica), identity.replica];
-      return call({ url, method: 'POST', path: '/v1/replicas/upgrade', trust, body: order });
+      const path = '/v1/replicas/upgrade';
+      const response = await call({ url, method: 'POST', path, trust, body: order });
+      const report = validate(tolerant(upgradeReportSchema), response);
+      if (report.ok) return report.value;
+      throw new CodedError(
+        'unreachable',
+        `this version does not understand the response from ${node}`,
+      );
     }
     if (core.state.children.get(node)?.record.kind !== 'node')
       throw new CodedError('not_found', `node ${node}`);
     this.#components.artifacts.childReads.allowPackage(node, order.package.sha256);
-    return this.#deliverToChild(node, order);
-  }
-
-  async #deliverToChild(child: string, order: UpgradeOrder): Promise<unknown> {
-    const late = new AbortController();
-    const cancelTimer = this.#components.clock.startTimer(ANSWER_TIMEOUT_MS, () => late.abort());
-    const request = { child, method: 'POST', path: '/v1/upgrade', body: JSON.stringify(order) };
-    try {
-      const dial = (name: string) => dialChild(this.#components, name);
-      return await readAnswer(await callChild(dial, { ...request, signal: late.signal }), child);
-    } catch (error) {
-      throw asCoded(error, child);
-    } finally {
-      cancelTimer();
-    }
+    const dial = (child: string) => dialChild(this.#components, child);
+    return callNode({ clock, dial }, node, ORDER_UPGRADE, order);
   }
 }

@@ -4,8 +4,6 @@
  */
 
 import { createHash } from 'node:crypto';
-import type { IncomingMessage } from 'node:http';
-import { json } from 'node:stream/consumers';
 import { codedFileError } from '../../../adapters/file-store/files.ts';
 import { CONFIRMED, LAUNCH, type LaunchVariables } from '../../../adapters/versions/launch.ts';
 import { readPackage } from '../../../adapters/versions/package-file.ts';
@@ -13,15 +11,13 @@ import { VersionFolders } from '../../../adapters/versions/version-folders.ts';
 import { unreachable } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { isNewer } from '../../../core/base/versions.ts';
-import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import { PROTOCOL_VERSION } from '../../../core/model/protocol-version.ts';
 import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts';
-import { validate } from '../../../core/model/validation.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
-import { type UpgradeOrder, type UpgradeReport, upgradeOrderSchema } from '../core/schema.ts';
+import type { UpgradeOrder, UpgradeReport } from '../core/schema.ts';
 
 /** The answer to an order leaves the node before it stops. */
 const ANSWER_MS = 200;
@@ -61,13 +57,6 @@ export class Upgrader {
       failure === undefined
         ? { phase: previous === undefined ? 'idle' : 'trial' }
         : { phase: 'failed', problem: `${failure}, so the node has returned to ${init.version}` };
-  }
-
-  /** For a worker, which gets the order as the body of a request. */
-  async receive(request: IncomingMessage, fetch: FetchBlob): Promise<UpgradeReport> {
-    const order = validate(tolerant(upgradeOrderSchema), await json(request));
-    if (!order.ok) throw new CodedError('invalid_request', 'the order', order.error);
-    return this.carryOut(order.value, fetch);
   }
 
   /** Throws `conflict` if another upgrade is under way. */

@@ -1,17 +1,13 @@
-import * as z from 'zod/mini';
 import { seesInstance } from '../../../api/access/visibility.ts';
-import { readAnswer } from '../../../api/child-api.ts';
 import { forwardBelow, splitBelow } from '../../../api/child-clusters.ts';
 import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
 import { nodeConnectionsSchema, nodeParamsSchema } from '../../../api/schemas.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
-import {
-  CONNECTIONS_PATH,
-  connectionViewSchema,
-} from '../../../core/model/messages/connections.ts';
+import { callNode } from '../../../io/node-client.ts';
+import { LIST_CONNECTIONS } from '../core/node-calls.ts';
 
 export function nodeConnectionRoutes(api: Api, context: RouteContext): void {
-  const { clock, limits } = context;
+  const { clock } = context;
   api.get(
     '/v1/nodes/:name/connections',
     {
@@ -31,7 +27,7 @@ export function nodeConnectionRoutes(api: Api, context: RouteContext): void {
     async (request, reply) => {
       const { backend, params, principal } = request;
       const { name } = params;
-      const { signal } = callSignal(reply, clock, limits.childAnswerMs);
+      const { signal } = callSignal(reply, clock);
       const below = splitBelow(name);
       if (below !== null) {
         const path = `/v1/nodes/${encodeURIComponent(below.rest)}/connections`;
@@ -39,9 +35,8 @@ export function nodeConnectionRoutes(api: Api, context: RouteContext): void {
         const answer = await forwardBelow({ ...context, backend }, call, below.child);
         return tolerant(nodeConnectionsSchema).parse(answer);
       }
-      const call = { child: name, method: 'GET', path: CONNECTIONS_PATH, signal };
-      const answer = await backend.callNode(call);
-      const all = z.array(tolerant(connectionViewSchema)).parse(await readAnswer(answer, name));
+      const dialer = { clock, dial: backend.dialNode };
+      const all = await callNode(dialer, name, LIST_CONNECTIONS, {}, { signal });
       return { name, connections: all.filter(({ instance }) => seesInstance(principal, instance)) };
     },
   );

@@ -9,12 +9,13 @@ import type { ClientRequest, RequestOutcome } from '../../../core/model/requests
 import { ownerInCluster } from '../../../core/model/spec/volume.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Sender } from '../../../features/audit/core/schema.ts';
+import type { CallNode } from '../../../io/node-client.ts';
+import { DELETE_VOLUME } from '../core/node-calls.ts';
 import { whyKept } from '../core/volume-requests.ts';
 
 export interface VolumeDeletionComponents {
   readonly driver: OrchestratorDriver;
-  /** Deletes the data at a child. Rejects if an instance uses it, or the child does not answer. */
-  readonly deleteVolumeAt: (child: string, owner: string, name: string) => Promise<void>;
+  readonly callNode: CallNode;
 }
 
 /**
@@ -22,7 +23,7 @@ export interface VolumeDeletionComponents {
  * or if one of them does not answer. `owner`: see `volumeOwner`.
  */
 export async function deleteVolume(
-  { deleteVolumeAt, driver }: VolumeDeletionComponents,
+  { callNode, driver }: VolumeDeletionComponents,
   { name, owner, sender }: { owner: string; name: string; sender: Sender | undefined },
   isReachable: (child: string) => boolean,
 ): Promise<RequestOutcome> {
@@ -40,7 +41,8 @@ export async function deleteVolume(
     // A mark cannot be taken back, so none is set if the next step has to fail.
     if (!isReachable(child)) throw new CodedError('unavailable', `${child} is not connected`);
     await submit(driver, { type: 'beginVolumeDeletion', owner, name, child }, sender);
-    await deleteVolumeAt(child, isCluster ? ownerInCluster(owner) : owner, name);
+    const volume = `${isCluster ? ownerInCluster(owner) : owner}/${name}`;
+    await callNode(child, DELETE_VOLUME, { name: volume });
     await submit(driver, { type: 'deleteVolume', owner, name, child });
   }
   return { effect: 'deleted', name: `${owner}/${name}` };

@@ -2,7 +2,7 @@
 import type { ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { CodedError, ERRORS, type ErrorCode } from '../../core/model/errors.ts';
+import { CodedError, ERRORS, type ErrorCode } from '../core/model/errors.ts';
 
 export async function sendBytes(
   response: ServerResponse,

@@ -1,0 +1,31 @@
+import * as z from 'zod/mini';
+import { ID_SOURCE } from '../../base/ids.ts';
+import { CodedError } from '../errors.ts';
+import type { ByteStream, NodeCall } from './node-call.ts';
+
+const count = z.optional(z.coerce.number().check(z.minimum(0), z.multipleOf(1)));
+const flag = z.optional(z.stringbool());
+
+/** See `LogOptions`. */
+const input = z.object({
+  id: z.string().check(z.regex(new RegExp(`^${ID_SOURCE}$`))),
+  follow: flag,
+  tail: count,
+  sinceMs: count,
+  timestamps: flag,
+  previous: flag,
+  node: z.optional(z.string()),
+});
+
+/** Reads the output of an instance or a task from the node or cluster that runs it. */
+export const READ_LOGS: NodeCall<z.output<typeof input>, ByteStream> = {
+  method: 'GET',
+  path: '/v1/instances/:id/logs',
+  input,
+  output: 'log',
+  // A cluster has up to 15 s to dial back, and then waits as long for its node.
+  timeoutMs: 30_000,
+  onRefusal: ({ code }, { id }) => {
+    throw new CodedError(code === 'not_found' ? code : 'unavailable', `the output of ${id}`);
+  },
+};

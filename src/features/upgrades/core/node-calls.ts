@@ -1,0 +1,16 @@
+import type { NodeCall } from '../../../core/model/messages/node-call.ts';
+import {
+  type UpgradeOrder,
+  type UpgradeReport,
+  upgradeOrderSchema,
+  upgradeReportSchema,
+} from './schema.ts';
+
+/** Gives a worker the next step of its upgrade. The worker responds before it carries it out. */
+export const ORDER_UPGRADE: NodeCall<UpgradeOrder, UpgradeReport> = {
+  method: 'POST',
+  path: '/v1/upgrade',
+  input: upgradeOrderSchema,
+  output: upgradeReportSchema,
+  timeoutMs: 20_000,
+};

@@ -1,0 +1,105 @@
+/** Reads the responses of orchestrators and nodes. All failures are `CodedError`s. */
+import type { IncomingMessage } from 'node:http';
+import { PassThrough, pipeline } from 'node:stream';
+import * as z from 'zod/mini';
+import {
+  CERTIFICATE_OUT_OF_DATE,
+  UNTRUSTED_CERTIFICATE,
+} from '../core/base/certificate-verdicts.ts';
+import { limits } from '../core/base/limits/limits.ts';
+import { parseJson } from '../core/base/parse-json.ts';
+import { CodedError, ERRORS, type ErrorCode } from '../core/model/errors.ts';
+import { BodyTooLarge, readBody } from './http-client.ts';
+
+const errorBodySchema = z.object({
+  error: z.object({
+    code: z.string(),
+    message: z.string(),
+    details: z._default(
+      z.array(
+        z.object({
+          field: z.string(),
+          message: z.string(),
+          file: z.optional(z.string()),
+          line: z.optional(z.number()),
+          column: z.optional(z.number()),
+        }),
+      ),
+      [],
+    ),
+  }),
+});
+
+/** Resolves to the parsed JSON, or undefined if the body is empty. Throws the error in the body. */
+export async function readResponse(response: IncomingMessage, host: string): Promise<unknown> {
+  const body = await readBody(response, limits.responseBodyBytes).catch((error: unknown) => {
+    throw error instanceof BodyTooLarge
+      ? new CodedError('too_large', `the response from ${host}`)
+      : error;
+  });
+  const status = response.statusCode ?? 0;
+  const succeeded = status >= 200 && status < 300;
+  if (succeeded && body.length === 0) return undefined;
+  const answer = parseJson(body.toString());
+  if (succeeded && answer !== undefined) return answer;
+  const failure = errorBodySchema.safeParse(answer);
+  if (succeeded || !failure.success)
+    throw new CodedError(
+      'unreachable',
+      `the server at ${host} is not a tendril orchestrator (HTTP ${status})`,
+    );
+  throw fromApi(failure.data.error);
+}
+
+/**
+ * Restores an error of the API. If a newer orchestrator sends an unknown code, its text is kept.
+ */
+function fromApi(error: z.output<typeof errorBodySchema>['error']): CodedError {
+  if (!Object.hasOwn(ERRORS, error.code))
+    return new CodedError('internal', `${error.code}: ${error.message}`, error.details);
+  const code = error.code as ErrorCode;
+  const { message } = ERRORS[code];
+  const what = error.message === message ? '' : error.message.replace(`${message}: `, '');
+  return new CodedError(code, what, error.details);
+}
+
+/** Converts Node's connection errors to coded errors. */
+export function asCoded(error: unknown, host: string): CodedError {
+  if (error instanceof CodedError) return error;
+  const { code = 'unknown', message = '' } =
+    error instanceof Error ? (error as NodeJS.ErrnoException) : {};
+  if (UNTRUSTED_CERTIFICATE.has(code) || code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return new CodedError('wrong_ca', `${host} (${code})`, [], error);
+  if (CERTIFICATE_OUT_OF_DATE.has(code))
+    return new CodedError(
+      'clock_skew',
+      `by this machine's clock the certificate of ${host} is not valid (${code})`,
+      [],
+      error,
+    );
+  return new CodedError(
+    'unreachable',
+    `${host} (${code === 'unknown' ? message : code})`,
+    [],
+    error,
+  );
+}
+
+/**
+ * The body of a response. Everything that arrives while the reader is busy becomes one chunk, so
+ * that the reader makes few, large writes to its disk.
+ */
+export async function* chunksOf(
+  response: IncomingMessage,
+  host: string,
+): AsyncGenerator<Uint8Array> {
+  const buffer = new PassThrough({ highWaterMark: limits.blobPieceBytes });
+  pipeline(response, buffer, () => undefined); // its error is that of the buffer
+  try {
+    for await (const chunk of buffer) yield chunk as Buffer;
+  } catch (error) {
+    throw asCoded(error, host);
+  } finally {
+    response.destroy();
+  }
+}
