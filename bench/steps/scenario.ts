@@ -29,7 +29,7 @@ export function runScenario(site: TimedSite, nodes: number): void {
 
   for (const name of names) apply(name, 'true');
   site.pass(2_000);
-  assert(running() === instances, 'all instances run');
+  assert(running() === instances, 'all instances are running');
 
   site.pass(65_000);
 

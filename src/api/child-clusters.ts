@@ -6,7 +6,7 @@
 import type { IncomingMessage } from 'node:http';
 import type * as z from 'zod/mini';
 import { limits } from '../core/base/limits/limits.ts';
-import { isConnected } from '../core/model/child-state.ts';
+import { describeAbsence, isConnected } from '../core/model/child-state.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError, type ErrorDetail, withoutTitle } from '../core/model/errors.ts';
 import { validate } from '../core/model/validation.ts';
@@ -96,7 +96,7 @@ export async function listOf<L>(
   child: ChildView,
   { path, query, schema, signal, withinMs }: ListRequest<L>,
 ): Promise<L | string> {
-  if (!isConnected(child)) return `it is ${child.state}`;
+  if (!isConnected(child)) return describeAbsence(child);
   const parameters = new URLSearchParams({
     ...query,
     recursive: 'true',

@@ -22,7 +22,7 @@ export const pageFields = {
 };
 
 export const PAGES_DESCRIPTION =
-  'With `limit`, the answer has that many items at most, and `next` if there are more. Pass `next` as `after` to get them.';
+  'With `limit`, the response has at most that many items, plus `next` if there are more. Pass `next` as `after` to get the next page.';
 
 interface PageQuery {
   readonly limit?: number | undefined;

@@ -31,7 +31,7 @@ const openApiOptions = {
       description:
         'The API of an orchestrator: a root or a cluster. All errors have the same format, and docs/reference/errors.md lists their codes. ' +
         '`x-permission` is the permission that a route needs; with `any`, it depends on the request (docs/reference/permissions.md). ' +
-        'Writes accept an Idempotency-Key: a request that is repeated with the same key is applied once.',
+        'Writes accept an Idempotency-Key: a request repeated with the same key is applied only once.',
     },
     components: {
       securitySchemes: {

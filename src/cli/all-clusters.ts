@@ -3,7 +3,7 @@
  * over the route of `--cluster`, so it works for each kind and with clusters of each release.
  */
 
-import { isConnected } from '../core/model/child-state.ts';
+import { describeAbsence, isConnected } from '../core/model/child-state.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ChildView } from '../core/model/views/views.ts';
 import type { ApiClient } from './api/api-client.ts';
@@ -80,7 +80,7 @@ export async function askAllClusters<T>(
 function obstacleTo(path: string, child: ChildView): string | null {
   // This also ends the search if a cluster reports an endless chain of clusters.
   if (!isClusterPath(path)) return 'its path is too long or not valid';
-  return isConnected(child) ? null : `it is ${child.state}`;
+  return isConnected(child) ? null : describeAbsence(child);
 }
 
 function byCluster(a: { readonly cluster: string }, b: { readonly cluster: string }): number {

@@ -55,13 +55,13 @@ export function registerChildCommands(
 
   verb(
     'cordon',
-    `Stops placing new instances on the ${kind}. Its present instances keep running.`,
+    `Stops placing new instances on the ${kind}. Its current instances keep running.`,
     'cordoned',
     (client, child) => client.cordon(kind, child, true),
   );
   verb(
     'uncordon',
-    `Places instances on the ${kind} again, after cordon or drain.`,
+    `Allows new instances on the ${kind} again, after cordon or drain.`,
     'uncordoned',
     async (client, child) => {
       await client.drain(kind, child, false);
@@ -73,13 +73,13 @@ export function registerChildCommands(
   if (kind === 'node') {
     verb(
       'promote',
-      'Makes a learner a voter, as soon as it has received the whole log.',
+      'Promotes a learner to a voter once it has caught up with the log.',
       'becomes a voter',
       (client, name) => client.setReplicaRole(name, 'voter'),
     );
     verb(
       'demote',
-      'Makes a voter a learner: it receives the log, but does not vote. A leader hands over first.',
+      'Demotes a voter to a learner, which receives the log but does not vote. A leader transfers leadership first.',
       'becomes a learner',
       (client, name) => client.setReplicaRole(name, 'learner'),
     );
@@ -127,11 +127,11 @@ function registerDrain(group: Command, shell: Shell, kind: ChildKind, example: s
 
 const LABEL_HELP = {
   node: {
-    text: 'They go before those of `tendril up --label`. No node can claim a label that begins with trusted/.',
+    text: 'They take precedence over labels from `tendril up --label`. A node cannot claim a label that begins with trusted/.',
     example: 'site=north old-',
   },
   cluster: {
-    text: 'They begin with trusted/. Such a label of a node counts here only if its cluster has it too.',
+    text: "They must begin with trusted/. A node's trusted/ label applies here only if its cluster has the same label.",
     example: 'trusted/zone=pci',
   },
 };
@@ -141,7 +141,7 @@ function registerLabel(group: Command, shell: Shell, kind: ChildKind, example: s
   const label = group
     .command('label')
     .description(
-      `Changes labels of the ${kind} while it runs: KEY=VALUE sets one, KEY- removes one. ${help.text}`,
+      `Changes the labels of the ${kind} without a restart: KEY=VALUE sets one, KEY- removes one. ${help.text}`,
     )
     .argument('<name>', `name of the ${kind}`)
     .argument('<labels...>', 'KEY=VALUE or KEY-');
@@ -161,7 +161,7 @@ function parseLabelChange(text: string): [key: string, value: string | null] {
   const [, key, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
   if (key !== undefined && value !== undefined) return [key, value];
   if (text.endsWith('-') && text.length > 1) return [text.slice(0, -1), null];
-  throw new InvalidArgumentError(`"${text}" is no label. Expected KEY=VALUE or KEY-.`);
+  throw new InvalidArgumentError(`"${text}" is not a label. Expected KEY=VALUE or KEY-.`);
 }
 
 function registerList(group: Command, shell: Shell, kind: ChildKind): void {

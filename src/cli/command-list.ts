@@ -40,7 +40,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'dashboard',
     group: 'Start and check:',
-    summary: 'show everything in a browser',
+    summary: 'open the web dashboard',
     load: () => import('./commands/dashboard.ts'),
   },
   {
@@ -52,7 +52,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'apply',
     group: 'Deploy:',
-    summary: 'create or change resources from files',
+    summary: 'create or update resources from files',
     load: () => import('./commands/apply.ts'),
   },
   {
@@ -100,31 +100,31 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'history',
     group: 'Inspect:',
-    summary: 'list the last versions of a service',
+    summary: 'list recent versions of a service',
     load: () => import('../services/rollouts/cli/history.ts'),
   },
   {
     name: 'resolve',
     group: 'Inspect:',
-    summary: 'show which instance a user gets',
+    summary: 'show which instance a user is routed to',
     load: () => import('../services/self-organising/cli/resolve.ts'),
   },
   {
     name: 'rollback',
     group: 'Deploy:',
-    summary: 'return a service to an earlier version',
+    summary: 'roll a service back to an earlier version',
     load: () => import('../services/rollouts/cli/rollback.ts'),
   },
   {
     name: 'promote',
     group: 'Deploy:',
-    summary: 'continue an update that waits after its first new instance',
+    summary: 'promote a canary and continue the rollout',
     load: () => import('../services/rollouts/cli/promote.ts'),
   },
   {
     name: 'restart',
     group: 'Change:',
-    summary: 'replace the instances of a service, one after the other',
+    summary: 'replace the instances of a service, one at a time',
     load: () => import('../services/rollouts/cli/restart.ts'),
   },
   {
@@ -136,7 +136,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'volume',
     group: 'Change:',
-    summary: 'give up the data of a missing volume',
+    summary: 'accept the loss of a missing volume',
     load: () => import('../services/volumes/cli/volume.ts'),
   },
   {

@@ -57,7 +57,7 @@ export async function describeService(
       ['Version', `${service.generation}, changed ${formatAge(nowMs - service.updatedAtMs)} ago`],
       ...optional(
         'Last update',
-        failed ? `version ${failed.generation} has failed: ${failed.reason}` : '',
+        failed ? `version ${failed.generation} failed: ${failed.reason}` : '',
       ),
       ['Created', timeAndAge(service.createdAtMs, context)],
     ]),
@@ -182,7 +182,7 @@ export async function describeChild(
   const { summary } = child;
   const heard =
     child.lastHeardMs === null
-      ? 'no heartbeat since its orchestrator has started'
+      ? 'no heartbeat since its orchestrator started'
       : `last heartbeat ${formatAge(nowMs - child.lastHeardMs)} ago`;
   const fields: Field[] = [
     ['Name', child.name],
@@ -227,7 +227,7 @@ function childInstances(
   instances: readonly InstanceView[] | null,
   context: CellContext,
 ): string {
-  if (instances === null) return `${count}; your role does not show them\n`;
+  if (instances === null) return `${count}; hidden by your role\n`;
   return instances.length === 0 ? 'none\n' : instanceTable(instances, context);
 }
 

@@ -128,7 +128,7 @@ describe('exit codes and errors', () => {
 
   it('help and version succeed without an orchestrator', async () => {
     expect(await ok('')).toContain('Usage: tendril COMMAND [options]');
-    expect(await ok('--help')).toContain('  130  ended by Ctrl-C');
+    expect(await ok('--help')).toContain('  130  interrupted by Ctrl-C');
     expect(await ok('help get')).toContain('Examples:');
     expect(await ok('--version')).toBe('0.1.0\n');
     expect(await ok('version')).toMatch(/^tendril 0\.1\.0 \(Node /);

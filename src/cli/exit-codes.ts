@@ -15,7 +15,7 @@ export const EXIT_CODES = {
   },
   unreachable: { code: 5, meaning: 'the orchestrator is unreachable or has no quorum' },
   timedOut: { code: 6, meaning: '--timeout reached' },
-  interrupted: { code: 130, meaning: 'ended by Ctrl-C' },
+  interrupted: { code: 130, meaning: 'interrupted by Ctrl-C' },
 } as const satisfies Record<string, { code: number; meaning: string }>;
 
 export type ExitName = keyof typeof EXIT_CODES;

@@ -99,7 +99,7 @@ test('logs --previous shows the ended runs, or else the instance that was replac
   rig.backend.stageInstance(instanceView({ id: 'web-2', replaces: 'web-1' }));
   expect(await rig.run('logs web-2 --previous')).toMatchObject({
     stdout: 'replaced\n',
-    stderr: 'web-2 has not restarted. Before it, web-1 ran:\n',
+    stderr: 'web-2 has not restarted. It replaced web-1:\n',
   });
   crashed = ['crashed\n'];
   expect((await rig.run('logs web-2 --previous')).stdout).toBe('crashed\n');

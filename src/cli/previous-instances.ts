@@ -55,8 +55,8 @@ async function findEnded(client: ApiClient, service: string): Promise<readonly s
 function nothingPrevious(name: string): HintedError {
   return new HintedError(
     'not_found',
-    `previous output of ${name}: it has not restarted, and has replaced no instance`,
+    `previous output of ${name}: it has not restarted and did not replace another instance`,
     [],
-    `Show the present output: tendril logs ${name}`,
+    `Show the current output: tendril logs ${name}`,
   );
 }

@@ -115,7 +115,7 @@ describe('tables', () => {
         '',
       ].join('\n'),
     );
-    expect(stderr).toBe('warning: the nodes of garching are missing: it is lost\n');
+    expect(stderr).toBe('warning: the nodes of garching are missing: it is offline\n');
     expect(code).toBe(0);
     expect(await ok('get cl')).toContain('garching   lost    1       3.5/4');
     rig.backend.stageChild(childView({ name: 'n3', use: { cpu: 7, memory: 40, disk: 81 } }));
@@ -457,7 +457,7 @@ describe('changes', () => {
       'node/n1 draining\ninstance/web-1 cannot leave: n1 has its volumes\n',
     );
     expect(await ok('delete service web --no-wait')).toBe(
-      'service/web deleted\nits data stays; to delete that too: tendril delete volume web/data\n',
+      'service/web deleted\nits data was kept; to delete that too: tendril delete volume web/data\n',
     );
     expect(await ok('delete volume web/data')).toBe('volume/web/data deleted\n');
     expect((await rig.run('delete volume web/data')).stderr).toContain('volume web/data');
@@ -527,7 +527,7 @@ describe('watches and logs', () => {
       code: 130,
       stdout: 'service/web\nservice/gone\nservice/new\n',
     });
-    expect(stderr).toBe('warning: the connection broke; retrying\n');
+    expect(stderr).toBe('warning: connection lost; retrying\n');
   });
 
   it('logs of a service have the names of instances, those of an instance do not', async () => {

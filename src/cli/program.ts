@@ -57,7 +57,7 @@ export async function buildProgram(
 
 function refuseCluster(command: Command): void {
   if (command.optsWithGlobals().cluster !== undefined)
-    throw new InvalidArgumentError(`${command.name()} works on this machine; omit --cluster`);
+    throw new InvalidArgumentError(`${command.name()} acts only on this machine; omit --cluster`);
 }
 
 function programWithFlags(shell: Shell): Command {
@@ -74,19 +74,19 @@ function programWithFlags(shell: Shell): Command {
     )
     .option(
       '-n, --namespace <name>',
-      'work in this namespace (TENDRIL_NAMESPACE; default: that of the context)',
+      'work in this namespace (TENDRIL_NAMESPACE; default: from the context)',
     )
     .option('--server <url>', 'use this orchestrator: https://HOST:PORT (TENDRIL_SERVER)')
-    .option('--site <path>', '--server is this cluster, and gets a site token (TENDRIL_SITE)')
+    .option('--site <path>', '--server points at this cluster: send it a site token (TENDRIL_SITE)')
     .option('--token <token>', 'token for the orchestrator (TENDRIL_TOKEN)')
     .option(
       '--ca <file>',
-      'CA certificate of the orchestrator, a PEM file (TENDRIL_CA; default: the CA that the token names)',
+      'CA certificate of the orchestrator, a PEM file (TENDRIL_CA; default: the CA pinned by the token)',
     )
     .addOption(
       new Option(
         '--request-timeout <duration>',
-        'stop a request after this time (default: 10s to connect, 30s for the answer)',
+        'request timeout (default: 10s to connect, 30s for the response)',
       ).argParser(durationOption),
     )
     .helpOption('-h, --help', 'show help')
@@ -95,7 +95,7 @@ function programWithFlags(shell: Shell): Command {
         .argument('[command]')
         .helpOption(false)
         .helpGroup(HELP_GROUP)
-        .summary('show the help of a command'),
+        .summary('show help for a command'),
     )
     .configureHelp({
       sortSubcommands: false,
@@ -211,24 +211,5 @@ function afterHelp(): string {
   const codes = Object.values(EXIT_CODES).map(
     ({ code, meaning }) => `  ${String(code).padStart(3)}  ${meaning}`,
   );
-  return `
-Exit codes:
-${codes.join('\n')}
-
-Environment:
-  TENDRIL_CONFIG   file with the contexts (default: ~/.config/tendril/config.yaml)
-  TENDRIL_CONTEXT, TENDRIL_CLUSTER, TENDRIL_NAMESPACE, TENDRIL_SERVER,
-  TENDRIL_SITE, TENDRIL_TOKEN, TENDRIL_CA
-                   the same as the global options; an option overrides its variable
-  NO_COLOR         print without colours
-
-Documentation:
-  Messages refer to pages such as docs/README.md. They are in the folder where tendril is
-  installed, which is /usr/lib/tendril for the Debian package.
-
-First steps:
-  $ tendril up                          # start a node; run the rest in a second terminal
-  $ tendril apply -f web.yaml --wait    # deploy the services in a file
-  $ tendril get services
-  $ tendril describe service web        # see why it does not run`;
+  return `\nExit codes:\n${codes.join('\n')}\n\nEnvironment:\n  TENDRIL_CONFIG   file with the contexts (default: ~/.config/tendril/config.yaml)\n  TENDRIL_CONTEXT, TENDRIL_CLUSTER, TENDRIL_NAMESPACE, TENDRIL_SERVER,\n  TENDRIL_SITE, TENDRIL_TOKEN, TENDRIL_CA\n                   the same as the global options; an option overrides its variable\n  NO_COLOR         print without colours\n\nDocumentation:\n  Messages refer to pages such as docs/README.md. They are in the folder where tendril is\n  installed, which is /usr/lib/tendril for the Debian package.\n\nFirst steps:\n  $ tendril up                          # start a node; run the rest in a second terminal\n  $ tendril apply -f web.yaml --wait    # deploy the services in a file\n  $ tendril get services\n  $ tendril describe service web        # see why it is not running`;
 }

@@ -38,5 +38,5 @@ test('status says which services it counts', async () => {
     await runAs('provider', null, 'status'),
   ];
   expect(developer.stdout).toMatch(/^Services: +0 \(in your namespaces\)$/m);
-  expect(provider.stdout).toMatch(/^Services: +your roles do not show them$/m);
+  expect(provider.stdout).toMatch(/^Services: +hidden by your roles$/m);
 });

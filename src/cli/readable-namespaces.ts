@@ -29,7 +29,7 @@ export async function checkReadable(client: ApiClient, kind: KindName, namespace
   const readable = await readableNamespaces(client, permissionToList(kind));
   // If there is no such namespace, the API refuses the list itself.
   if (!readable?.[0] || readable.includes(namespace)) return;
-  const what = `your roles do not show the ${pluralOf(kind)} of the namespace ${namespace}`;
+  const what = `your roles do not allow reading ${pluralOf(kind)} in the namespace ${namespace}`;
   const hint = `Add -n ${readable[0]}. tendril whoami lists your roles.`;
   throw new HintedError('forbidden', what, [], hint);
 }

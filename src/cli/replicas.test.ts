@@ -60,7 +60,7 @@ function start(words: string, options: CommandRunOptions = {}) {
   };
 }
 
-const WARNING = 'warning: the connection broke; retrying\n';
+const WARNING = 'warning: connection lost; retrying\n';
 
 describe('the addresses of the replicas', () => {
   it('come from any answer and are saved; a file with one server still works', async () => {
@@ -285,7 +285,7 @@ describe('logs -f', () => {
     rig.backend.logs.set('web-1', (query) => Readable.from(log.read(query)));
     return log;
   };
-  const WEB_WARNING = 'warning: web-1: the connection broke; retrying\n';
+  const WEB_WARNING = 'warning: web-1: connection lost; retrying\n';
   const lines = (from: number, to: number) =>
     Array.from({ length: to - from + 1 }, (_, at) => `line ${from + at}\n`).join('');
 
@@ -345,7 +345,7 @@ describe('logs -f', () => {
     log.close();
     expect(stdout).toMatch(/^line 1\n.*line 5\nline \d{4}\n/s);
     expect(stderr).toBe(
-      `${WEB_WARNING}warning: web-1: some output is missing here: the node has deleted it\n`,
+      `${WEB_WARNING}warning: web-1: some output is missing here because the node deleted it\n`,
     );
   });
 

@@ -37,7 +37,7 @@ export function formatError(
     lines.push(`  ${printable(formatDetail(detail))}`);
   if (error.details.length > DETAILS_SHOWN)
     lines.push(`  ... and ${error.details.length - DETAILS_SHOWN} more`);
-  // The hint `See the details` is not needed below the details.
+  // A hint that only points to the details is not needed below them.
   if (hint && !pointsToDetails(error)) lines.push(`  ${labels.hintLabel} ${printable(hint)}`);
   return `${lines.join('\n')}\n`;
 }

@@ -23,7 +23,7 @@ export async function runningMessage(client: ApiClient, name: string): Promise<s
   const { isCanaryReady, reason, wanted } = await client.service(name);
   if (isCanaryReady) return `service/${name} ${reason}`;
   return wanted === 0
-    ? `service/${name} has no instances now, so its program was not tried`
+    ? `service/${name} has no instances, so its program has not been tested`
     : `service/${name} is running`;
 }
 
@@ -83,7 +83,7 @@ export async function waitForServices(
   let synced = false;
   const progress = showProgress(shell.stderr, () => {
     if (synced) return waitingFor(openNames(), services, instances);
-    const unanswered = 'the orchestrator has not answered yet';
+    const unanswered = 'the orchestrator has not responded yet';
     return { outline: unanswered, summary: unanswered, obstacles: [] };
   });
   let proven: NodeJS.Timeout | undefined;
@@ -135,7 +135,7 @@ function throwFailedUpdate(
   const details = names.flatMap((name) => {
     const failed = services.get(name)?.failedUpdate;
     if (!failed || failed.generation === failedBefore.get(name)) return [];
-    const message = `version ${failed.generation} has failed: ${failed.reason}`;
+    const message = `version ${failed.generation} failed: ${failed.reason}`;
     return [{ field: `service/${name}`, message }];
   });
   const [first] = details;
@@ -291,7 +291,7 @@ function timedOut(
   );
   if (failed === undefined) return new CodedError('timed_out', what, details);
   const hint = instancesOf(failed, instances).some(({ exitCode }) => exitCode === 0)
-    ? 'A service has to keep running. For a program that ends, use kind: Task (docs/how-to/tasks.md).'
+    ? 'A service must keep running. For a program that runs to completion, use kind: Task (docs/how-to/tasks.md).'
     : `See its output: ${program} logs ${failed}`;
   return new HintedError('timed_out', what, details, hint);
 }

@@ -33,7 +33,7 @@ describe('delete', () => {
     const { code, stderr } = await rig.run('delete service web --timeout 2s');
     expect(code).toBe(6);
     expect(stderr).toContain(
-      'web not gone after 2 s\n  instance/web-1: cannot be stopped while n1 is silent\n',
+      'web not deleted after 2 s\n  instance/web-1: cannot be stopped while n1 is silent\n',
     );
   });
 });
@@ -74,7 +74,7 @@ describe('drain --wait', () => {
       'error: Conflict: instances cannot leave node n1',
       '  instance/db-1: cannot leave: n1 has its volumes',
       '  instance/pos-1: cannot leave: its service has placement.node: n1',
-      '  hint: The drain goes on. To end it: tendril node uncordon n1',
+      '  hint: The drain continues. To cancel it: tendril node uncordon n1',
       '',
     ]);
   });
@@ -84,6 +84,6 @@ describe('drain --wait', () => {
     rig.backend.stageInstance(instanceView({ ...waiting, id: 'web-2', replaces: 'web-1' }));
     const { code, stderr } = await rig.run('node drain n1 --wait --timeout 2s');
     expect(code).toBe(6);
-    expect(stderr).toContain('after 2 s\n  instance/web-1: no other place: n2 is cordoned\n');
+    expect(stderr).toContain('after 2 s\n  instance/web-1: no other node fits: n2 is cordoned\n');
   });
 });

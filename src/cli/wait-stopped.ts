@@ -54,8 +54,8 @@ export async function waitUntilDeleted(
       }),
   );
   if (left.length === 0) return;
-  const what = `${names.join(', ')} not gone after ${timeoutMs / 1000} s`;
-  const hint = 'The deletion goes on. To return at once, use --no-wait.';
+  const what = `${names.join(', ')} not deleted after ${timeoutMs / 1000} s`;
+  const hint = 'The deletion continues. To return immediately, use --no-wait.';
   throw new HintedError('timed_out', what, detailsOf(left), hint);
 }
 
@@ -75,7 +75,7 @@ export async function waitUntilDrained(
   const left = visible.length > 0 ? visible : await waitForHidden(client, { kind, name }, late);
   if (left.length === 0) return;
   const uncordon = `${client.transport.program} ${kind} uncordon ${name}`;
-  const hint = `The drain goes on. To end it: ${uncordon}`;
+  const hint = `The drain continues. To cancel it: ${uncordon}`;
   if (isStuck(left))
     throw new HintedError(
       'conflict',
@@ -130,10 +130,10 @@ function leaving(instance: InstanceView, kind: ChildKind, watched: Watched): Rem
   const bond = view ? whyBound(view, kind, instance) : null;
   if (bond !== null) return { subject, reason: `cannot leave: ${bond}`, obstacle: 'lasting' };
   const successor = [...watched.instance.values()].find(({ replaces }) => replaces === id);
-  if (!successor) return { subject, reason: reason || 'waits for its turn', obstacle: 'none' };
+  if (!successor) return { subject, reason: reason || 'waiting for its turn', obstacle: 'none' };
   if (successor.reason === '')
-    return { subject, reason: `waits until ${successor.id} is ready`, obstacle: 'none' };
-  const problem = successor.child === null ? 'no other place' : `${successor.id} is not ready`;
+    return { subject, reason: `waiting until ${successor.id} is ready`, obstacle: 'none' };
+  const problem = successor.child === null ? 'no other node fits' : `${successor.id} is not ready`;
   return { subject, reason: `${problem}: ${successor.reason}`, obstacle: 'now' };
 }
 
@@ -154,7 +154,7 @@ async function waitForNone(
 ): Promise<readonly Remainder[]> {
   const watched: Watched = { service: new Map(), instance: new Map(), child: new Map() };
   let left: readonly Remainder[] = [
-    { subject: 'orchestrator', reason: 'has not answered yet', obstacle: 'none' },
+    { subject: 'orchestrator', reason: 'has not responded yet', obstacle: 'none' },
   ];
   let isSynced = false;
   const progress = showProgress(shell.stderr, () => statusOf(left));

@@ -12,13 +12,13 @@ export const NODE_COMMANDS: readonly CommandEntry[] = [
   {
     name: 'upgrade',
     group: 'Nodes and clusters:',
-    summary: 'bring a new version of tendril to all nodes',
+    summary: 'upgrade tendril on all nodes',
     load: () => import('../features/upgrades/node/upgrade-command.ts'),
   },
   {
     name: 'recover',
     group: 'Recovery and certificates:',
-    summary: 'continue with one replica after the loss of a majority',
+    summary: 'continue with one replica after losing quorum',
     isLocal: true,
     load: () => import('./replica/recover-command.ts'),
   },

@@ -141,7 +141,7 @@ test('cp copies folders and files in both directions, as the user of the instanc
   expect(denied.stderr).toMatch(/The copy failed: .*Permission denied/);
   expect(fullThere.stderr).toMatch(/The disk is full: .*renamed in the instance is incomplete/);
   const fullHere = await cli('cp', 'web:site/deep/large', small);
-  expect(fullHere.stderr).toMatch(/The disk is full: .*large is not copied/);
+  expect(fullHere.stderr).toMatch(/The disk is full: .*large was not copied/);
   expect(await readdir(small)).toEqual(['renamed']);
 });
 

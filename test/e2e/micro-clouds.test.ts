@@ -138,7 +138,7 @@ test('the users of a cluster need no root, and their services run without it', a
 test('the clusters of a topology go on without it, and it finds them again', async () => {
   const clusters = await tendril('get', 'clusters', '-o', 'name');
   expect(await tendril('delete', 'topology', 'milan', '--orphan')).toBe(
-    'topology/milan deleted, its clusters go on\n',
+    'topology/milan deleted, its clusters keep running\n',
   );
   expect(await tendril('get', 'topologies')).toMatch(/^milan +ORPHANED/m);
   const output = await applyTopology(

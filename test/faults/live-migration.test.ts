@@ -36,7 +36,7 @@ test('a guest continues on another node without a boot', async () => {
   const target = `garching/garching-${to}`;
   const { stderr, stdout } = await tendril('migrate', 'vm-1', '--to', target, '--live');
   expect(stdout, stderr).toMatch(
-    new RegExp(`^instance/vm-1 runs on as vm-2 on ${target}; it was paused for \\d+ ms\n$`),
+    new RegExp(`^instance/vm-1 is now running as vm-2 on ${target}; it was paused for \\d+ ms\n$`),
   );
   expect(site.node(`garching-${from}`).instances()).toEqual([]); // LM1
   expect(await ticksOf('vm-2')).not.toContain('booted');

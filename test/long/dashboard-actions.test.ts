@@ -231,7 +231,7 @@ test('shows queues, runs and their output, and cancels a run', async () => {
   await page.locator('.notice').getByText('no node is connected that has gpu=none').waitFor();
   const cancel = await confirmAction(await openDialog(page, 'Cancel run'));
   await page.locator('.page-head').getByText('cancelled').waitFor();
-  expect(await runCommand(cancel)).toBe('train-a has ended already\n');
+  expect(await runCommand(cancel)).toBe('train-a has already finished\n');
 });
 
 test('leads from the list of services to the reason why a cluster has no room', async () => {

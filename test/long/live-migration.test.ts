@@ -113,7 +113,7 @@ test.each([
   ['to another cluster', 'milan/milan-1'],
 ])('a guest keeps its memory and its disk: %s', async (_how, to) => {
   const { stderr, stdout } = await migrate(to, '--live');
-  expect(stdout, stderr).toMatch(new RegExp(`runs on as counter-\\d+ on ${to}.* \\d+ ms\n`));
+  expect(stdout, stderr).toMatch(new RegExp(`is now running as counter-\\d+ on ${to}.* \\d+ ms\n`));
   await expectSameGuest();
   await expectOnlyOn(to);
 });

@@ -80,9 +80,9 @@ describe('a site of two nodes', () => {
   test('a package of another architecture changes no node', async () => {
     const { exitCode, stdout } = await upgrade(site, await changed({ cpu: 's390x' }));
     expect(stdout).toMatch(
-      /garching\/a: passed over: it is linux-\w+, the package is for linux-s390x/,
+      /garching\/a: skipped: it is linux-\w+, the package is for linux-s390x/,
     );
-    expect(stdout).toContain('\n4 passed over\n');
+    expect(stdout).toContain('\n4 skipped\n');
     expect(exitCode).toBe(1);
   });
 
@@ -134,7 +134,7 @@ describe('a site of two nodes', () => {
       client.send([], 'root', { step, version: '8.0.1', package: blob });
     await send('prepare');
     await site.until('it fails', async () => (await send('report')).phase === 'failed', 20_000);
-    expect((await send('report')).problem).toContain('another hash');
+    expect((await send('report')).problem).toContain('hash does not match');
   });
 
   test('a full disk stops the upgrade before the node restarts', async () => {
@@ -149,7 +149,7 @@ describe('a site of two nodes', () => {
 
   test('a version that crashes is taken back, and the upgrade stops', async () => {
     const { exitCode, stdout } = await upgrade(site, await changed({ prelude: 'throw 1;' }));
-    const reason = '9.0.0 ended with exit code 1, so the node has returned to';
+    const reason = '9.0.0 ended with exit code 1, so the node rolled back to';
     expect(stdout).toContain(`garching/a: failed: ${reason}`);
     expect(stdout).toContain('\n1 failed, 3 not tried\n');
     expect(exitCode).toBe(1);
@@ -187,8 +187,8 @@ describe('a site of two nodes', () => {
     async () => {
       await site.node('b').stop();
       const first = await upgrade(site, good);
-      expect(first.stdout).toContain('garching/b: passed over: it is offline');
-      expect(first.stdout).toContain('\n3 upgraded, 1 passed over\n');
+      expect(first.stdout).toContain('garching/b: skipped: it is offline');
+      expect(first.stdout).toContain('\n3 upgraded, 1 skipped\n');
       expect(first.exitCode).toBe(1);
       await site.node('b').start();
       await site.node('a').kill();
@@ -255,7 +255,7 @@ test(
       trust: identityOf(site, 'n4', 'replica-key.pem', 'replica.pem', 'ca.pem'),
       body: { step: 'prepare', version: '9.0.0', package: blobOfFile(good) },
     });
-    await expect(order).rejects.toThrow('n4 is no voter');
+    await expect(order).rejects.toThrow('n4 is not a voter');
     const { stdout, stderr } = await upgrade(site, good);
     expect(stdout, stdout + stderr).toContain('\n4 upgraded\n');
     await expectUntouched();

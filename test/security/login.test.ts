@@ -97,7 +97,7 @@ test('ST3: a site gets no ID token that the root accepts', async () => {
   for (const forged of [`${root.caPem}`, `${root.caPem}${ownCa}`]) {
     const responses = [ownCa];
     claims.ca = () => responses.pop() ?? forged;
-    expect((await site.cli(...words)).stderr).toContain('reports another CA');
+    expect((await site.cli(...words)).stderr).toContain('reports a different CA');
   }
 
   Object.assign(claims, { ca: () => ownCa, clientId: await clientIdOf('ulm') });
@@ -125,7 +125,7 @@ test('a user signs in, and has the roles of her groups, also in a cluster', asyn
   provider.idTokenSeconds = 20;
   const { caPem, server } = await site.target('root');
   const words = ['login', 'ada', '--server', server, '--fingerprint'];
-  expect((await site.cli(...words, '0'.repeat(64))).stderr).toContain('another fingerprint');
+  expect((await site.cli(...words, '0'.repeat(64))).stderr).toContain('a different fingerprint');
   await signIn(...words, certificateFingerprint(caPem ?? ''));
   const first = await tokenOf('ada');
 

@@ -174,7 +174,7 @@ it.each([
   ['a node of its own cluster', { node: 'n3' }, /^c1\/n3$/],
   ['a node of another cluster', { cluster: 'c2', node: 'n3' }, /^c2\/n3$/],
 ] as const)(
-  'migrates to %s: the new instance runs before the old one stops',
+  'migrates to %s: the new instance is running before the old one stops',
   async (_, target, place) => {
     const s = await Scenario.boot();
     await s.world.submit(s.root, { type: 'cordonChild', child: 'c2', cordoned: true });

@@ -31,10 +31,10 @@ export function applyRoutes(api: Api): void {
     {
       schema: {
         operationId: 'apply',
-        summary: 'Creates or changes many resources',
+        summary: 'Creates or updates multiple resources',
         description:
-          'If one resource is not valid, none is applied. The details name the field, for example `resources[2].spec.replicas`. ' +
-          'With dryRun=true nothing is applied. The answer then contains each resource before and after the change.',
+          'If any resource is invalid, none are applied. The details name the field, for example `resources[2].spec.replicas`. ' +
+          'With dryRun=true nothing is applied. The response then contains each resource before and after the change.',
         tags: ['services'],
         querystring: applyQuerySchema,
         body: applyBodySchema,

@@ -42,8 +42,8 @@ function listRoutes(api: Api, context: RouteContext): void {
         summary: 'Lists the nodes of this orchestrator',
         description:
           'With recursive=true, the nodes of all clusters below are included, with names such as `garching/n2`. ' +
-          `\`unanswered\` lists the clusters that did not answer in time. ${PAGES_DESCRIPTION} ` +
-          'The nodes of one cluster are in one page, even if they are more.',
+          `\`unanswered\` lists the clusters that did not respond in time. ${PAGES_DESCRIPTION} ` +
+          'The nodes of one cluster are always on the same page, even if they exceed the limit.',
         tags: ['nodes'],
         querystring: z.extend(nodesQuerySchema, pageFields),
         response: { 200: nodeListSchema },
@@ -99,7 +99,7 @@ function usageRoute(api: Api, context: RouteContext): void {
     {
       schema: {
         operationId: 'getNodeUsage',
-        summary: 'Returns the use of CPU, memory and disk of a node over time',
+        summary: "Returns a node's CPU, memory and disk usage over time",
         tags: ['nodes'],
         params: nodeParamsSchema,
         response: { 200: nodeUsageViewSchema },
@@ -219,7 +219,7 @@ function writeRoutes(
     {
       schema: {
         operationId: `drain${operation}`,
-        summary: `Moves the instances of a ${kind} to other nodes, or ends this; the ${kind} stays cordoned`,
+        summary: `Starts or stops moving the instances of a ${kind} to other nodes; the ${kind} stays cordoned`,
         tags,
         params,
         body: drainBodySchema,
@@ -273,7 +273,7 @@ function labelRoute(
     {
       schema: {
         operationId: `label${operation}`,
-        summary: `Changes labels of a ${kind} while it runs`,
+        summary: `Changes the labels of a running ${kind}`,
         tags,
         params,
         body: labelNodeBodySchema,

@@ -51,7 +51,7 @@ function viewRoutes(api: Api, context: RouteContext): void {
     {
       schema: {
         operationId: 'listInstances',
-        summary: 'Lists all instances, or those of a service',
+        summary: 'Lists all instances, or the instances of one service',
         description: PAGES_DESCRIPTION,
         tags,
         querystring: instancesQuerySchema,
@@ -124,7 +124,7 @@ function logsRoute(api: Api, context: RouteContext): void {
         operationId: 'getInstanceLogs',
         summary: 'Returns the output of an instance as text',
         description:
-          'With follow=true, new output follows until the instance ends or the client disconnects. tail: the number of last lines to start with. sinceMs: only lines since this time, in milliseconds since the Unix epoch. timestamps=true: each line begins with its time. previous=true: only the output of runs that have ended. A node keeps the end of the output of a removed instance for a day. For the output of an ended task, id is that of an attempt, and node the path to its node.',
+          'With follow=true, streams new output until the instance exits or the client disconnects. tail: the number of most recent lines to start with. sinceMs: only lines since this time, in milliseconds since the Unix epoch. timestamps=true: prefixes each line with its time. previous=true: only the output of earlier runs. A node keeps the last output of a removed instance for a day. For a finished task, id is the ID of an attempt and node is the path to its node.',
         tags,
         params: instanceParamsSchema,
         querystring: logsQuerySchema,

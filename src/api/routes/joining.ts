@@ -58,7 +58,7 @@ export function joiningRoutes(api: Api, context: RouteContext, admission: JoinSe
       onRequest: async (request) => void certified(request),
       schema: {
         operationId: 'renew',
-        summary: 'Renews the certificate of a member, which has to show its present one',
+        summary: 'Renews the certificate of a member, which must present its current certificate',
         tags,
         body: renewRequestSchema,
         response: { 200: renewResponseSchema },

@@ -8,7 +8,7 @@ export function loginRoute(api: Api, { clientId, issuer }: OidcClient): void {
     {
       schema: {
         operationId: 'getLogin',
-        summary: 'Returns the OpenID Connect provider at which users sign in',
+        summary: 'Returns the OpenID Connect provider that users sign in with',
         tags: ['system'],
         response: { 200: oidcClientSchema },
       },

@@ -17,7 +17,7 @@ export function readingRoutes(api: Api): void {
     {
       schema: {
         operationId: 'getReadings',
-        summary: 'Returns the CPU, memory, disk and load of all nodes together, by the minute',
+        summary: 'Returns the total CPU, memory, disk and load of all nodes, per minute',
         tags: ['system'],
         response,
       },
@@ -31,7 +31,7 @@ export function readingRoutes(api: Api): void {
       {
         schema: {
           operationId,
-          summary: `Returns the CPU, memory, disk and load of a ${kind}, by the minute`,
+          summary: `Returns the CPU, memory, disk and load of a ${kind}, per minute`,
           tags: [`${kind}s`],
           params: kind === 'service' ? readParamsSchema : nameParamsSchema,
           response,

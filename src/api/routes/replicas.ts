@@ -30,9 +30,9 @@ function userRoutes(api: Api, group: ReplicaGroup): void {
     {
       schema: {
         operationId: 'listReplicas',
-        summary: 'Lists the replicas of this orchestrator, as seen by the replica that answers',
+        summary: 'Lists the replicas of this orchestrator, as seen by the replica that responds',
         description:
-          'It also works without a leader. Only the leader knows how far the others are behind.',
+          'Works without a leader, but only the leader knows how far behind the other replicas are.',
         tags,
         response: { 200: groupViewSchema },
       },

@@ -86,7 +86,7 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
     {
       schema: {
         operationId: `put${kind.kind}`,
-        summary: `Creates or changes a ${singular}`,
+        summary: `Creates or updates a ${singular}`,
         description: `A ${singular}: ${kind.summary}.`,
         tags,
         params: nameParamsSchema,

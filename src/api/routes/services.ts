@@ -44,7 +44,7 @@ function versionRoutes(api: Api): void {
     {
       schema: {
         operationId: 'listServiceVersions',
-        summary: 'Lists the last versions of a service, oldest first',
+        summary: 'Lists recent versions of a service, oldest first',
         tags: ['services'],
         params: nameParamsSchema,
         response: { 200: versionListSchema },
@@ -63,7 +63,7 @@ function versionRoutes(api: Api): void {
     {
       schema: {
         operationId: 'rollbackService',
-        summary: 'Returns a service to an earlier version',
+        summary: 'Rolls a service back to an earlier version',
         tags: ['services'],
         params: nameParamsSchema,
         body: rollbackBodySchema,
@@ -80,8 +80,8 @@ function versionRoutes(api: Api): void {
   );
 
   const changes = [
-    ['restart', 'restartService', 'Replaces all instances by new ones, one after the other'],
-    ['promote', 'promoteService', 'Continues an update that waits after its first new instance'],
+    ['restart', 'restartService', 'Restarts a service by replacing its instances one at a time'],
+    ['promote', 'promoteService', 'Promotes a canary, continuing the rollout'],
   ] as const;
   for (const [word, type, summary] of changes)
     api.post(

@@ -12,7 +12,7 @@ export function systemRoutes(api: Api, openApiDocument: () => unknown): void {
     {
       schema: {
         operationId: 'health',
-        summary: 'Checks whether the server answers',
+        summary: 'Checks whether the server is responding',
         tags,
         response: { 200: healthSchema },
       },
@@ -35,7 +35,7 @@ export function systemRoutes(api: Api, openApiDocument: () => unknown): void {
     ({ backend }) => backend.status(),
   );
 
-  const summary = 'Returns metrics in the text format of Prometheus';
+  const summary = 'Returns metrics in the Prometheus text format';
   const sendMetrics = async ({ backend }: FastifyRequest, reply: FastifyReply) =>
     reply.type('text/plain; version=0.0.4; charset=utf-8').send(await backend.metrics());
   const schema = { operationId: 'metrics', summary, tags, produces: ['text/plain'] };

@@ -27,7 +27,7 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
     {
       schema: {
         operationId: 'listTokens',
-        summary: 'Lists the tokens that the caller may see, the last used first',
+        summary: 'Lists the tokens that the caller may see, most recently used first',
         tags,
         response: { 200: tokenListSchema },
       },
@@ -43,7 +43,7 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
         operationId: 'createToken',
         summary: 'Creates a token, which cannot be read again',
         description:
-          'By default, a token for joining is valid for one machine and 24 hours. A token of a user is valid for 90 days. Tokens with the roles admin and viewer are valid until they are revoked.',
+          'By default, a join token is valid for one machine and 24 hours. A user token is valid for 90 days. Tokens with the roles admin and viewer are valid until they are revoked.',
         tags,
         body: createTokenBodySchema,
         response: { 200: createdTokenSchema },

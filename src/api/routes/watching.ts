@@ -52,8 +52,8 @@ export function watchRoutes(api: Api, context: RouteContext): void {
         operationId: 'watch',
         summary: 'Sends the current state, then its changes, as server-sent events',
         description:
-          'First a `put` for everything that exists, then `synced`, then a `put` or `delete` for each change. The data is {kind, name, view}. ' +
-          'A slow client may miss intermediate states, but never the newest. If it is too slow, the stream ends with an event `error`.',
+          'First a `put` for each existing object, then `synced`, then a `put` or `delete` for each change. The data is {kind, name, view}. ' +
+          'A slow client may miss intermediate states, but never the newest. If it is too slow, the stream ends with an `error` event.',
         tags,
         querystring: watchQuerySchema,
         produces: ['text/event-stream'],

@@ -27,13 +27,13 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('apply')
     .description(
-      'Creates or changes resources so that they match the files.\n\n' +
-        'A file contains YAML or JSON documents with `apiVersion: tendril/v1`, or is a Docker Compose file or a deployment file of edgeIO. ' +
+      'Creates or updates resources to match the files.\n\n' +
+        'A file contains YAML or JSON documents with `apiVersion: tendril/v1`, or is a Docker Compose file or an edgeIO deployment file. ' +
         'All files are checked before the first request is sent.',
     )
     .requiredOption('-f, --filename <file>', FILES, fileOption)
     .option('--dry-run', 'show what would change, and change nothing');
-  addOutputOption(addWaitOptions(command, 'all services run'), ['text', 'json', 'name']);
+  addOutputOption(addWaitOptions(command, 'all services are running'), ['text', 'json', 'name']);
   addExamples(
     command,
     'tendril apply -f web.yaml',

@@ -33,7 +33,7 @@ complete -c tendril -f -n 'test -n "$(__tendril_complete)"' -a '(__tendril_compl
 export function register(program: Command, shell: Shell): void {
   const command = program.command('completion');
   command
-    .description('Prints a script with which your shell completes commands, flags and names.')
+    .description('Prints a shell script that completes commands, flags and names.')
     .addArgument(command.createArgument('<shell>', 'your shell').choices(Object.keys(SCRIPTS)));
   addExamples(
     command,

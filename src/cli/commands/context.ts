@@ -22,7 +22,7 @@ export function register(program: Command, shell: Shell): void {
     .command('context')
     .description(
       'Lists, adds and selects contexts. A context is the address, the token and the CA of an orchestrator.\n\n' +
-        'Contexts are in ~/.config/tendril/config.yaml. `tendril up` adds one for the orchestrator that it starts. ' +
+        'Contexts are stored in ~/.config/tendril/config.yaml. `tendril up` adds one for the orchestrator that it starts. ' +
         'Flags such as --server override the environment, and the environment overrides the context.',
     );
 
@@ -57,7 +57,7 @@ export function register(program: Command, shell: Shell): void {
   const use = group
     .command('use')
     .description(
-      'Selects the context for all commands without --context. With --namespace, also sets the namespace of the context.',
+      "Selects the default context, used by commands without --context. With --namespace, also sets the context's namespace.",
     )
     .argument('<name>', 'name of the context');
   addExamples(use, 'tendril context use garching', 'tendril context use hq -n shop').action(
@@ -96,13 +96,13 @@ function registerAdd(group: Command, shell: Shell): void {
     .description(
       'Adds a context, and checks that it works.\n\n' +
         'With --server and --token: for this orchestrator.\n\n' +
-        'With --cluster: for a cluster of the present orchestrator. If the cluster answers at its own address, ' +
-        'the context uses that address, and also works while the present orchestrator is down. ' +
+        'With --cluster: for a cluster of the current orchestrator. If the cluster is reachable at its own address, ' +
+        'the context uses that address and keeps working while the current orchestrator is down. ' +
         'Its token is valid only at that cluster. ' +
-        'Otherwise its commands go through the present orchestrator.',
+        'Otherwise its commands go through the current orchestrator.',
     )
     .argument('[name]', 'name of the context (default: the name of the orchestrator)')
-    .option('--viewer', 'create a token for the context that can only read');
+    .option('--viewer', 'create a read-only token for the context');
   addExamples(
     add,
     'tendril context add hq --server https://hq.example.org:7443 --token "$(cat token)"',

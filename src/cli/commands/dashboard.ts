@@ -12,7 +12,7 @@ export function register(program: Command, shell: Shell): void {
     .command('dashboard')
     .description(
       'Serves the dashboard on 127.0.0.1 until Ctrl-C, and prints a link to it. ' +
-        'The page has the rights of your token (docs/how-to/dashboard.md).',
+        'The page has the permissions of your token (docs/how-to/dashboard.md).',
     )
     .option('--port <port>', 'local port (default: any free port)', parsePort);
   addExamples(command, 'tendril dashboard', 'tendril dashboard --cluster garching --port 8001');
@@ -22,7 +22,7 @@ export function register(program: Command, shell: Shell): void {
       await transport.json('GET', '/v1/status');
       shell.stderr.write(
         `Dashboard of ${transport.destination}, until Ctrl-C.\n` +
-          'Open this link. Each link works once, and a new one follows when it is used.\n',
+          'Open this link. Each link works once; a new one is printed after each use.\n',
       );
       const proxy = new DashboardProxy(transport, (link) => shell.stdout.write(`${link}\n`));
       await proxy.open(port);

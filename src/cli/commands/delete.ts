@@ -42,19 +42,19 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('delete')
     .description(
-      `Deletes resources, and waits until they are gone. A deleted service stops its instances, and its volumes stay.\n\nKinds: ${kindNames(DELETABLE)}.\n\n` +
+      `Deletes resources, and waits until they are gone. Deleting a service stops its instances but keeps its volumes.\n\nKinds: ${kindNames(DELETABLE)}.\n\n` +
         'For nodes: tendril node remove. For clusters: tendril cluster remove. For tokens: tendril token revoke.',
     )
     .argument('[kind]', 'kind, or KIND/NAME')
     .argument('[names...]', 'names of the resources')
     .option('-f, --filename <file>', `delete the resources in these files: ${FILES}`, fileOption)
     .option('--ignore-not-found', 'do not fail if a resource does not exist')
-    .option('--cascade', 'topologies: their clusters end too (default)')
-    .option('--orphan', 'topologies: their clusters go on as they are')
-    .option('--stop', 'topologies: stop the work of their clusters instead of moving it elsewhere')
-    .option('--force', 'topologies: also if the users of a cluster have services there');
+    .option('--cascade', 'topologies: also dissolve their clusters (default)')
+    .option('--orphan', 'topologies: leave their clusters running')
+    .option('--stop', "topologies: stop their clusters' workloads instead of moving them")
+    .option('--force', "topologies: delete even if a cluster runs its own users' services");
   command
-    .option('--no-wait', 'do not wait until all instances have stopped and all clusters have ended')
+    .option('--no-wait', 'do not wait for instances to stop and clusters to dissolve')
     .addOption(timeoutOption('stop waiting after this time'));
   addExamples(
     command,
@@ -142,7 +142,7 @@ function checkDeletable(written = ''): void {
   const kind = findKind(kindElsewhere(written) ?? written, KINDS) ?? '';
   const instead = INSTEAD[kind];
   if (instead !== undefined)
-    throw new CodedError('invalid_request', `delete is not for ${pluralOf(kind)}: ${instead}`);
+    throw new CodedError('invalid_request', `cannot delete ${pluralOf(kind)}: ${instead}`);
 }
 
 /** Only topologies have dependents that can do without them. */
@@ -159,7 +159,7 @@ function checkDependents(
       `--cascade, --orphan, --stop and --force are for topologies: delete ${other.kind}/${other.name} without them`,
     );
   if (orphan && (stop || force))
-    throw new CodedError('invalid_request', 'with --orphan, nothing ends: omit --stop and --force');
+    throw new CodedError('invalid_request', '--orphan stops nothing: omit --stop and --force');
 }
 
 async function deleteOne(
@@ -174,7 +174,7 @@ async function deleteOne(
     else if (force || stop) await client.dissolveTopology(name, { force, stop });
     else if (kind === 'volume') await client.deleteVolume(name);
     else await client.deleteResource(resourceKind(kind), name, project);
-    shell.stdout.write(`${kind}/${name} deleted${orphan ? ', its clusters go on' : ''}\n`);
+    shell.stdout.write(`${kind}/${name} deleted${orphan ? ', its clusters keep running' : ''}\n`);
     if (kind === 'service') await nameVolumes(shell, client, name);
   } catch (error) {
     if (!(ignoreNotFound && error instanceof CodedError && error.code === 'not_found')) throw error;
@@ -189,5 +189,5 @@ async function nameVolumes(shell: Shell, client: ApiClient, service: string): Pr
   );
   const names = [...new Set(volumes.map(({ name }) => name))].join(' ');
   const command = `${client.transport.program} delete volume ${names}`;
-  if (names !== '') shell.stdout.write(`its data stays; to delete that too: ${command}\n`);
+  if (names !== '') shell.stdout.write(`its data was kept; to delete that too: ${command}\n`);
 }

@@ -20,7 +20,7 @@ export function register(program: Command, shell: Shell): void {
   command
     .description(
       'Checks the connection to the orchestrator, and whether this machine can run services. ' +
-        'For each problem it shows a solution.\n\nThe exit code is 1 if a check fails. Warnings do not count.',
+        'Suggests a fix for each problem.\n\nThe exit code is 1 if a check fails. Warnings do not count.',
     )
     .option('--local', 'check only this machine')
     .option('--data-dir <dir>', 'data directory to check (TENDRIL_DATA_DIR)');

@@ -8,7 +8,7 @@ import { type GetFlags, show } from './get.ts';
 export function register(program: Command, shell: Shell): void {
   const command = addOutputOption(program.command('events'), ['table', 'json', 'yaml'])
     .description(
-      'Shows recent events, oldest first, also those from before a restart of the orchestrator.',
+      'Shows recent events, oldest first, including events from before the orchestrator restarted.',
     )
     .option('-A, --all-namespaces', 'show the events of all namespaces')
     .option('-f, --follow', 'print new events until Ctrl-C');

@@ -36,7 +36,7 @@ export function register(program: Command, shell: Shell): void {
   const command = addOutputOption(program.command('get'))
     .description(
       `Lists everything of one kind, or only the given names.\n\nKinds: ${kindNames()}.\n\n` +
-        '`-o yaml` prints a service as a file for `tendril apply`. `-o json` prints the answer of the API.',
+        '`-o yaml` prints a service as a file for `tendril apply`. `-o json` prints the API response.',
     )
     .argument('<kind>', 'kind, or KIND/NAME')
     .argument('[names...]', 'show only these; a node of a cluster is CLUSTER/NODE')
@@ -46,10 +46,10 @@ export function register(program: Command, shell: Shell): void {
       selectorOption,
     )
     .option('--service <name>', 'show only the instances of this service')
-    .option('-A, --all-clusters', 'list all namespaces, and what the clusters below have declared')
+    .option('-A, --all-clusters', 'list all namespaces, including resources declared in child clusters')
     .option('--all-namespaces', 'list all namespaces of this orchestrator only')
     .option('-w, --watch', 'print each change until Ctrl-C')
-    .option('--no-headers', 'print the table without its first line');
+    .option('--no-headers', 'print the table without its header');
   addExamples(
     command,
     'tendril get services',
@@ -108,7 +108,7 @@ export async function show(
   if (flags.allClusters && (flags.watch || flags.output === 'yaml' || flags.output === 'name'))
     throw new CodedError(
       'invalid_request',
-      '--all-clusters prints a table or JSON, once; for -w, -o yaml and -o name use --cluster NAME',
+      '--all-clusters prints only a table or JSON; for -w, -o yaml and -o name, use --cluster NAME',
     );
   const place = kind === 'event' || namesOfKind(kind) ? within : null;
   if (flags.watch) {
@@ -291,10 +291,10 @@ async function watch(
   const { kind } = layout;
   const stateColumn = STATE_COLUMN + (layout.hasColumn && namesOfKind(kind) ? 1 : 0);
   if (source.watchKind === null)
-    throw new CodedError('invalid_request', `${kind}s cannot be watched; leave out -w`);
+    throw new CodedError('invalid_request', `${kind}s cannot be watched; omit -w`);
   const known = new Map<string, ViewEntry>();
   let widths: number[] | null = null;
-  const lost = () => void shell.stderr.write('warning: the connection broke; retrying\n');
+  const lost = () => void shell.stderr.write('warning: connection lost; retrying\n');
   for await (const message of follow(client, [source.watchKind], { lost })) {
     const context = cellContext(shell, output);
     if (message.kind === 'synced') {

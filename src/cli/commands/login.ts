@@ -33,9 +33,9 @@ export function register(program: Command, shell: Shell): void {
     .command('login')
     .description(
       'Signs you in at the identity provider of an orchestrator, and selects a context with this login.\n\n' +
-        'The first time, give --server, and --fingerprint or --ca. Commands renew the login by themselves.',
+        'The first time, pass --server, and --fingerprint or --ca. Commands renew the login automatically.',
     )
-    .argument('[name]', 'name of the context (default: the present login, or the host)')
+    .argument('[name]', 'name of the context (default: the current login, or the host)')
     .option('--fingerprint <HASH>', 'hash of the CA, as `tendril up` shows it', parseFingerprint)
     .option('--client-id <ID>', 'the --oidc-client-id of the orchestrator, if it has one');
   addExamples(
@@ -74,7 +74,7 @@ function anonymous(target: OrchestratorTarget, { fingerprint }: LoginFlags): Orc
   if (fingerprint !== undefined)
     return { ...withoutToken, caPem: null, caFingerprint: fingerprint };
   if (target.caPem !== null) return withoutToken;
-  const hint = 'Give --fingerprint or --ca. `tendril up` shows the fingerprint to its operator.';
+  const hint = 'Pass --fingerprint or --ca. `tendril up` prints the fingerprint on the orchestrator.';
   throw new HintedError('invalid_request', `the CA of ${target.server} is not known`, [], hint);
 }
 
@@ -91,7 +91,7 @@ async function chooseName(
     throw new CodedError('invalid_request', `a name has 1 to ${CONTEXT_NAME_LENGTH} characters`);
   if (!contexts.some((context) => context.name === name && !context.login)) return name;
   const hint = 'Choose another name: tendril login NAME';
-  throw new HintedError('conflict', `context ${name} has a token of its own`, [], hint);
+  throw new HintedError('conflict', `context ${name} already has its own token`, [], hint);
 }
 
 interface TrustedCa {
@@ -105,8 +105,8 @@ function trustedCa(target: OrchestratorTarget, reported: string): TrustedCa {
   const pinned =
     target.caPem === null ? target.caFingerprint : fingerprintOfCa(target.caPem.trim());
   if (fingerprint !== null && fingerprint === pinned) return { pem: reported, fingerprint };
-  const what = `${target.server} reports another CA than the one that you trust for it`;
-  const hint = 'Check the address. The file of --ca must contain only the CA of this orchestrator.';
+  const what = `${target.server} reports a different CA from the one that you trust for it`;
+  const hint = "Check the address. The --ca file must contain only this orchestrator's CA.";
   throw new HintedError('certificate_refused', what, [], hint);
 }
 
@@ -129,8 +129,8 @@ async function checkAudience(
   const users = (await loadConfig(shell)).contexts.filter(({ login }) => login?.clientId === named);
   const isSameCa = ({ caPem }: Context) => fingerprintOfCa(caPem) === ca.fingerprint;
   if (given === undefined ? !users.some(isSameCa) : given !== named) {
-    const what = `the server asks for a login with a client id that may belong to another orchestrator`;
-    const hint = 'Ask its operator for its client id, and give that with --client-id.';
+    const what = `the server requests a login with a client id that may belong to another orchestrator`;
+    const hint = "Ask the orchestrator's operator for the client id, and pass it with --client-id.";
     throw new HintedError('login_refused', what, [], hint);
   }
   const other = users.find((context) => context.name !== name && !isSameCa(context));
@@ -147,7 +147,7 @@ async function askOrchestrator(shell: Shell, target: OrchestratorTarget) {
     return { caPem, client: accept(oidcClientSchema, await transport.json('GET', '/v1/login')) };
   } catch (error) {
     if (error instanceof CodedError && error.code === 'wrong_ca') {
-      const what = `${target.server} has a CA with another fingerprint`;
+      const what = `${target.server} has a CA with a different fingerprint`;
       throw new HintedError(
         'certificate_refused',
         what,
@@ -157,7 +157,7 @@ async function askOrchestrator(shell: Shell, target: OrchestratorTarget) {
     }
     // Without a provider the route does not exist, and a stranger is asked for a token.
     if (!(error instanceof CodedError) || error.code !== 'unauthenticated') throw error;
-    const hint = 'Use a token: tendril context add. Or start it with tendril up --oidc-issuer URL.';
+    const hint = 'Use a token: tendril context add. Or start the orchestrator with tendril up --oidc-issuer URL.';
     throw new HintedError('not_found', `an identity provider at ${target.server}`, [], hint);
   } finally {
     await transport.close();

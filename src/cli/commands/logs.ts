@@ -38,7 +38,7 @@ export function register(program: Command, shell: Shell): void {
     .command('logs')
     .description(
       'Shows the output of an instance, or of all instances of a service. ' +
-        'A node keeps the end of the output of an ended instance for a day. ' +
+        'A node keeps the last output of a stopped instance for a day. ' +
         'For a service, each line begins with the name of the instance, and -f includes new instances.',
     )
     .argument('<name>', 'instance or service; if both exist: instance/NAME or service/NAME')
@@ -51,7 +51,7 @@ export function register(program: Command, shell: Shell): void {
     .addOption(
       new Option(
         '-p, --previous',
-        'the output before the last restart, or else of the instance that was replaced',
+        'output from before the last restart, or from the replaced instance',
       ).conflicts('follow'),
     );
   addExamples(
@@ -132,7 +132,7 @@ async function showInstance(
   selection: Selection,
 ): Promise<void> {
   const shown = selection.previous ? await findPreviousOf(client, id) : id;
-  if (shown !== id) shell.stderr.write(`${id} has not restarted. Before it, ${shown} ran:\n`);
+  if (shown !== id) shell.stderr.write(`${id} has not restarted. It replaced ${shown}:\n`);
   let isSilent = true;
   for await (const bytes of client.logs(shown, { ...selection, follow: false })) {
     isSilent = false;
@@ -151,7 +151,7 @@ async function followInstance(
 ): Promise<void> {
   for await (const bytes of followed(client, shell, id, selection))
     await write(shell.stdout, bytes);
-  shell.stderr.write(`${(await fateOf(client, id)) ?? `${id} has ended`}.\n`);
+  shell.stderr.write(`${(await fateOf(client, id)) ?? `${id} has exited`}.\n`);
 }
 
 /** One instance after the other, so that its lines stay together. Fails if none answers. */
@@ -244,7 +244,7 @@ async function followService(
   }
   present.clear();
   await Promise.all(open.values());
-  shell.stderr.write(`${service} is deleted.\n`);
+  shell.stderr.write(`${service} was deleted.\n`);
 }
 
 function followed(
@@ -258,8 +258,8 @@ function followed(
   return followLogs(client, id, {
     ...selection,
     isPatient,
-    lost: () => warn('the connection broke; retrying'),
-    missing: () => warn('some output is missing here: the node has deleted it'),
+    lost: () => warn('connection lost; retrying'),
+    missing: () => warn('some output is missing here because the node deleted it'),
   });
 }
 

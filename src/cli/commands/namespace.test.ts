@@ -45,7 +45,7 @@ test('a refusal says what to do next', async () => {
   expect(full).toMatchObject({ code: 4, stderr: expect.stringContaining('config web') });
   const stdin = manifest('Config', { data: {} }, { namespace: 'shop' });
   expect((await rig.run('apply -f - -n blog', { stdin })).stderr).toContain('--namespace is blog');
-  expect((await rig.run('namespace create shop')).stderr).toContain('exists already');
+  expect((await rig.run('namespace create shop')).stderr).toContain('already exists');
 });
 
 test('a context remembers its namespace, and completion follows it', async () => {

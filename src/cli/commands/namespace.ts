@@ -16,7 +16,7 @@ export function register(program: Command, shell: Shell): void {
   const group = program
     .command('namespace')
     .description(
-      'Creates, lists and selects namespaces. A namespace has the resources of one team (docs/how-to/namespaces.md).\n\n' +
+      'Creates, lists and selects namespaces. A namespace holds the resources of one team (docs/how-to/namespaces.md).\n\n' +
         'To delete an empty one: tendril delete namespace NAME.',
     );
   registerCreate(group, shell);
@@ -39,7 +39,7 @@ function registerCreate(group: Command, shell: Shell): void {
         // Applying it again would remove its labels and its limits.
         const present = await client.resources(namespaceKind);
         if (present.some((one) => one.name === name))
-          throw new CodedError('conflict', `namespace ${name} exists already`);
+          throw new CodedError('conflict', `namespace ${name} already exists`);
         const manifest = { apiVersion: API_VERSION, kind: 'Namespace', metadata: { name } };
         refuse(await client.apply([namespaceSchema.parse(manifest)], { dryRun: false }), []);
         shell.stdout.write(`namespace/${name} created\n`);
@@ -51,7 +51,7 @@ function registerUse(group: Command, shell: Shell): void {
   const use = group
     .command('use')
     .description(
-      'Selects the namespace for all commands without --namespace, in the present context.',
+      'Sets the default namespace of the current context, used by commands without --namespace.',
     )
     .argument('<name>', 'name of the namespace');
   addExamples(use, 'tendril namespace use shop').action(

@@ -22,10 +22,10 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('quota')
     .description(
-      'Shows what a namespace uses of its quota, or changes the quota and the rate limit. ' +
-        `A quota stops nothing that runs.\n\nNames: ${NAMES.join(', ')}. rate is in requests a second.`,
+      "Shows a namespace's quota usage, or changes its quota and rate limit. " +
+        `A quota never stops running instances.\n\nNames: ${NAMES.join(', ')}. rate is in requests per second.`,
     )
-    .argument('[namespace]', 'name of the namespace (default: that of -n or of the context)')
+    .argument('[namespace]', 'name of the namespace (default: from -n or the context)')
     .argument('[changes...]', 'NAME=AMOUNT, or NAME=none for no limit');
   addExamples(
     command,
@@ -97,7 +97,7 @@ function formatUse({ spec: { quota, rateLimit }, use }: NamespaceView): string {
     const limit = most === undefined ? 'none' : formatQuotaAmount(resource, most);
     return [resource, formatQuotaAmount(resource, use[resource]), limit];
   });
-  if (rateLimit) rows.push(['rate', '', `${rateLimit.requestsPerSecond} a second`]);
+  if (rateLimit) rows.push(['rate', '', `${rateLimit.requestsPerSecond} per second`]);
   if (rateLimit?.burst) rows.push(['burst', '', String(rateLimit.burst)]);
   return formatTable({ head: ['RESOURCE', 'USED', 'LIMIT'], rows });
 }

@@ -28,7 +28,7 @@ export function register(program: Command, shell: Shell): void {
     .argument('<service>', 'name of the service')
     .argument('[replicas]', 'number of instances', parseReplicas)
     .option('--replicas <n>', 'number of instances, as in kubectl', parseReplicas);
-  addWaitOptions(command, 'all instances run');
+  addWaitOptions(command, 'all instances are running');
   addExamples(command, 'tendril scale web 3 --wait', 'tendril scale web 0').action(
     async (service: string, given: number | undefined, flags: ScaleFlags, called: Command) => {
       const replicas = given ?? flags.replicas;

@@ -79,7 +79,7 @@ export function formatStatus(
     instances.waiting > 0 ? `, ${paint.warn(`${instances.waiting} waiting for a node`)}` : '';
   const counted = (text: string) => {
     if (namespaces === null) return text;
-    return namespaces.length > 0 ? `${text} (in your namespaces)` : 'your roles do not show them';
+    return namespaces.length > 0 ? `${text} (in your namespaces)` : 'hidden by your roles';
   };
   return formatFields([
     ['Orchestrator', `${paint.strong(status.name)} (${status.level}), ${server}`],
@@ -88,7 +88,7 @@ export function formatStatus(
     ['Parent', parent === null ? 'none' : `${parent.url}, ${parentState(parent, nowMs, paint)}`],
     [
       'Nodes',
-      `${connected(nodes)}${clusters.known > 0 ? ' (not counting those of clusters)' : ''}`,
+      `${connected(nodes)}${clusters.known > 0 ? ' (excluding clusters)' : ''}`,
     ],
     ['Clusters', connected(clusters)],
     ['Services', counted(String(status.services))],
@@ -100,7 +100,7 @@ export function formatStatus(
 /** The status while there is no leader. */
 export function formatLeaderless(group: GroupView, server: string, paint: Painter): string {
   const why = group.quorum
-    ? 'an election is running'
+    ? 'an election is in progress'
     : 'no quorum, so nothing can be changed now; instances keep running';
   return formatFields([
     ['Orchestrator', server],

@@ -36,7 +36,7 @@ export function register(program: Command, shell: Shell): void {
     .command('create')
     .description(
       'Creates a token and prints it. It cannot be shown again.\n\n' +
-        'Without flags, it is another token for you. A token of a user has the roles of the user.\n\n' +
+        "Without flags, creates another token for you. A user's token has that user's roles.\n\n" +
         'Roles: a machine joins as a worker, as a free node, as a cluster, or as a replica (voter or learner). ' +
         'Tokens with the roles admin and viewer have no user, and are valid only at this orchestrator.',
     )
@@ -75,7 +75,7 @@ export function register(program: Command, shell: Shell): void {
   registerForSite(group, shell);
 
   const list = addOutputOption(group.command('list')).description(
-    'Lists tokens without their secrets, the last used first, like `tendril get tokens`.',
+    'Lists tokens without their secrets, most recently used first, like `tendril get tokens`.',
   );
   addExamples(list, 'tendril token list').action((flags: GetFlags, called: Command) =>
     withClient(shell, called, (client) => show(shell, client, 'token', [], flags)),
@@ -103,7 +103,7 @@ function registerForSite(group: Command, shell: Shell): void {
     .command('for-site')
     .description(
       'Prints a token that has your roles at one site and is valid nowhere else, for its dashboard or for curl. ' +
-        'It expires and is revoked together with your token. Name the site with --cluster, or with --server and --site.',
+        'It expires and is revoked together with your token. Select the site with --cluster, or with --server and --site.',
     );
   addExamples(forSite, 'tendril token for-site --cluster garching').action(
     async (_flags: unknown, called: Command) => {

@@ -61,7 +61,7 @@ function registerCreate(group: Command, shell: Shell): void {
   const create = addRoleOptions(group.command('create'))
     .description(
       'Creates a user with a role, and prints a token for the user. The token cannot be shown again.\n\n' +
-        'Without --namespace and --in-cluster, the role holds everywhere.',
+        'Without --namespace and --in-cluster, the role applies everywhere.',
     )
     .option('--ttl <duration>', 'time until the token expires (default: 90d)', durationOption);
   addOutputOption(create, ['text', 'json']);
@@ -88,7 +88,7 @@ function registerCreate(group: Command, shell: Shell): void {
 
 function registerRoleChanges(group: Command, shell: Shell): void {
   const grant = addRoleOptions(group.command('grant')).description(
-    'Gives a user another role. Without --namespace and --in-cluster, it holds everywhere.',
+    'Grants a role to a user. Without --namespace and --in-cluster, the role applies everywhere.',
   );
   addExamples(grant, 'tendril user grant alice --role viewer --namespace blog').action(
     (name: string, _flags: RoleFlags, called: Command) =>
@@ -100,7 +100,7 @@ function registerRoleChanges(group: Command, shell: Shell): void {
   );
 
   const revoke = addRoleOptions(group.command('revoke')).description(
-    'Takes a role from a user. Without --namespace and --in-cluster, in all places.',
+    'Revokes a role from a user. Without --namespace and --in-cluster, revokes it everywhere.',
   );
   addExamples(revoke, 'tendril user revoke alice --role viewer --namespace blog').action(
     (name: string, _flags: RoleFlags, called: Command) =>
@@ -118,10 +118,10 @@ function addRoleOptions(command: Command): Command {
       '--role <role>',
       'admin, provider, operator, developer, viewer, or another one from `tendril get roles`',
     )
-    .option('-n, --namespace <name>', 'the role holds only in this namespace')
+    .option('-n, --namespace <name>', 'limit the role to this namespace')
     .option(
       '--in-cluster <path>',
-      'the role holds only in this cluster and below it; can be repeated',
+      'limit the role to this cluster and the clusters below it; can be repeated',
       (path: string, before: readonly string[] = []) => [...before, path],
     );
 }
@@ -136,7 +136,7 @@ function roleOf(called: Command): RoleInScope {
 async function createUser(client: ApiClient, user: string, role: RoleInScope, ttlMs?: number) {
   if ((await client.resources(userKind)).some(({ name }) => name === user)) {
     const hint = `Add a role with tendril user grant, or a token with tendril token create --user ${user}.`;
-    throw new HintedError('conflict', `user ${user} exists already`, [], hint);
+    throw new HintedError('conflict', `user ${user} already exists`, [], hint);
   }
   await new UserClient(client.transport).putUser(user);
   try {

@@ -55,7 +55,7 @@ describe('known applications', () => {
     expect(problems).toEqual([]);
     expect(notes).toEqual([
       '1 version: has no effect, as in Docker Compose',
-      expect.stringContaining('18 services.blog.depends_on: all services start at once'),
+      expect.stringContaining('18 services.blog.depends_on: all services start at the same time'),
     ]);
     expect(specs['Service/db']).toMatchObject({
       runtime: 'container',
@@ -170,7 +170,7 @@ describe('services that connect to each other', () => {
   it('connect to only one port by the same name', () => {
     const { problems } = services({ a: 'command: [run, "b:1", "b:2"]', b: '' });
     expect(problems).toEqual([
-      '2 services.a: connects to ports 1 and 2 of b, but a name leads to only one port',
+      '2 services.a: connects to ports 1 and 2 of b, but a name maps to only one port',
     ]);
   });
 
@@ -199,7 +199,7 @@ describe('services that connect to each other', () => {
     const more = 'volumes: { data: }';
     const volumes = 'volumes: ["data:/data"]';
     expect(services({ a: volumes, b: volumes }, more).problems).toEqual([
-      '3 services.b.volumes: services cannot share a volume, and a uses data, too',
+      '3 services.b.volumes: services cannot share a volume, and a also uses data',
     ]);
     expect(services({ a: `${volumes}, scale: 2` }, more).problems).toEqual([
       '2 services.a.volumes: several instances cannot share a volume: use one instance',

@@ -78,7 +78,7 @@ function portsOnNode(ports: readonly DeclaredPort[], place: Place): DeclaredPort
   const isChanged = ({ containerPort, hostPort = containerPort, reach }: DeclaredPort) =>
     hostPort !== containerPort || reach === 'node';
   if (ports.some(isChanged))
-    place.at('ports').note('with network_mode: host, only the ports of the program count');
+    place.at('ports').note("with network_mode: host, port mappings are ignored; the program's own ports apply");
   const keyOf = ({ containerPort, protocol }: DeclaredPort) => `${containerPort}/${protocol}`;
   const distinct = [...new Map(ports.map((port) => [keyOf(port), port])).values()];
   return distinct.map(({ reach: _, ...port }) => ({ ...port, hostPort: port.containerPort }));
@@ -112,7 +112,7 @@ function convertedService(
     assignmentsOf(service.labels).map(([label, value]) => [label, value ?? '']),
   );
   if (Object.keys(labels).length > 0)
-    place.at('labels').note('services have them, but not their containers');
+    place.at('labels').note('are set on the service, not on its containers');
   labels[PROJECT_LABEL] = project;
   return {
     value: {

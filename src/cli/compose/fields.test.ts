@@ -130,7 +130,7 @@ describe('fields', () => {
   it('has only the ports of its program in the network of its node', () => {
     const { notes, spec } = web('network_mode: host\nports: ["81:80", "82:80"]');
     expect(spec).toMatchObject({ ports: [{ containerPort: 80, hostPort: 80 }] });
-    expect(notes).toEqual([expect.stringContaining('only the ports of the program count')]);
+    expect(notes).toEqual([expect.stringContaining('port mappings are ignored')]);
   });
 
   it('has files, folders of the node, and volumes', () => {
@@ -209,20 +209,20 @@ configs:
 
 describe('what cannot be honoured', () => {
   it.each([
-    ['privileged: true', '4 services.web.privileged: containers get more rights only by'],
-    ['network_mode: none', '4 services.web.network_mode: a container has a network of its own'],
+    ['privileged: true', '4 services.web.privileged: use cap_add and devices'],
+    ['network_mode: none', '4 services.web.network_mode: a container uses either its own network'],
     ['pull_policy: often', '4 services.web.pull_policy: expected always, missing or never'],
     ['tmpfs: /a:exec', '4 services.web.tmpfs: the option exec is not supported'],
     ['devices: ["/dev/a:b"]', '4 services.web.devices[0]: expected SOURCE'],
     ['extends: { service: base }', 'apply the output of `docker compose config` instead'],
-    ['profiles: [debug]', '4 services.web.profiles: there are no profiles'],
+    ['profiles: [debug]', '4 services.web.profiles: profiles are not supported'],
     ['comand: x', '4 services.web.comand: unknown field; did you mean command?'],
     ['command: a | b', '4 services.web.command: no shell interprets "|"'],
-    ['restart: "no"', '4 services.web.restart: a program that ends is always restarted'],
+    ['restart: "no"', '4 services.web.restart: a program that exits is always restarted'],
     ['mem_limit: much', '4 services.web.mem_limit: "much" is not an amount'],
     ['stop_grace_period: soon', '4 services.web.stop_grace_period: "soon" is not a duration'],
     ['ports:\n  - "192.168.1.5:80:80"', '5 services.web.ports[0]: a port cannot be bound to'],
-    ['ports: ["8000-8002:80"]', 'expected as many ports of the node as'],
+    ['ports: ["8000-8002:80"]', 'expected the same number of host ports'],
     ['ports: [http]', '4 services.web.ports[0]: expected a port such as 80'],
     ['volumes:\n  - /data', '5 services.web.volumes[0]: has no source'],
     ['volumes: ["data:/data"]', '4 services.web.volumes[0]: volume data is not declared'],
@@ -230,7 +230,7 @@ describe('what cannot be honoured', () => {
     ['healthcheck: { interval: 5s }', '4 services.web.healthcheck.test: expected [CMD'],
     ['deploy:\n  placement: { constraints: [a] }', '5 services.web.deploy.placement: write a'],
     ['deploy:\n  mode: global-job', '5 services.web.deploy.mode: global-job is not supported'],
-    ['depends_on: { web: { condition: service_completed_successfully } }', 'write a task'],
+    ['depends_on: { web: { condition: service_completed_successfully } }', 'declare a task'],
     ['networks: [back]', '4 services.web.networks: back is not declared'],
     ['depends_on: [nothing]', '4 services.web.depends_on: there is no service nothing'],
   ])('%s', (lines, expected) => {
@@ -240,7 +240,7 @@ describe('what cannot be honoured', () => {
 
   it('says what to do instead of building an image', () => {
     const { problems } = convert('services:\n  web:\n    build: .\n');
-    expect(problems).toEqual([expect.stringContaining('3 services.web.build: Tendril builds no')]);
+    expect(problems).toEqual([expect.stringContaining('3 services.web.build: Tendril does not build')]);
     const named = convert('services:\n  web:\n    build: .\n    image: me/web:1\n');
     expect(named.problems).toEqual([]);
     expect(named.notes).toEqual([expect.stringContaining('so that nodes can pull me/web:1')]);
@@ -251,10 +251,10 @@ describe('what cannot be honoured', () => {
     ['volumes: [{ type: bind, source: /a, target: /a, bind: { propagation: rshared } }]', 'later'],
     ['volumes: [{ type: bind, source: /a, target: /a, volume: { subpath: b } }]', 'whole volume'],
     ['deploy: { update_config: { parallelism: 2 } }', 'one after the other'],
-    ['labels: [a=b]', 'services have them, but not their containers'],
-    ['container_name: web_1', 'only other services find the service under this name'],
+    ['labels: [a=b]', 'are set on the service, not on its containers'],
+    ['container_name: web_1', 'only other services can reach the service by this name'],
     ['logging: { driver: json-file }', 'each node keeps the output for `tendril logs`'],
-    ['restart: on-failure', 'also after exit code 0'],
+    ['restart: on-failure', 'even after exit code 0'],
     ['deploy: { resources: { reservations: { memory: 1g } } }', 'has no effect without a limit'],
   ])('only notes %s', (lines, expected) => {
     const { notes, problems } = web(lines);

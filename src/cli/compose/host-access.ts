@@ -26,7 +26,7 @@ export function hostAccessOf(
   if (![undefined, 'host', 'bridge', 'default', ''].includes(service.network_mode))
     place
       .at('network_mode')
-      .refuse('a container has a network of its own, or that of its node: host');
+      .refuse("a container uses either its own network or the node's (host)");
   return {
     ...(devices.length > 0 && { devices }),
     ...(tmpfs.length > 0 && { tmpfs }),

@@ -24,7 +24,7 @@ it.each([
   [`\${EMPTY:?}`, 'needs the variable EMPTY: it is not set'],
   [`a \${TAG/1/2}`, `"\${TAG/1/2}" is not a variable such as \${NAME}`],
   [`\${TAG`, 'is not a variable'],
-  [`\${A:-`.repeat(20) + '}'.repeat(20), 'has too many variables within each other'],
+  [`\${A:-`.repeat(20) + '}'.repeat(20), 'has too many nested variables'],
 ])('refuses %j', (text, message) => {
   expect(() => interpolate(text, variables, () => undefined)).toThrow(message);
 });
@@ -35,7 +35,7 @@ it('refuses texts that grow without end', () => {
   const findings = new ComposeFindings();
   interpolateAll(Array(20).fill('$LONG'), long, new Place(findings));
   expect(findings.problems).toMatchObject([
-    { field: '[10]', message: 'is too long with the values of its variables' },
+    { field: '[10]', message: 'is too long after variable substitution' },
   ]);
 });
 
@@ -83,7 +83,7 @@ it.each([
 
 it.each([
   ['a && b', 'no shell interprets "&": write it as [sh, -c, "..."]'],
-  ["it's", "has no second '"],
+  ["it's", "has no closing '"],
 ])('does not split %j', (text, problem) => {
   expect(splitWords(text)).toEqual({ problem });
 });

@@ -13,7 +13,7 @@ const NAME = '[A-Za-z_][A-Za-z0-9_]*';
 const REFERENCE = new RegExp(`\\$(?:(\\$)|(${NAME})|\\{(${NAME})?(:?[-?+])?)`);
 /** Texts of variables within texts of variables. People use two. */
 const DEPTH_MAX = 10;
-const TOO_LONG = 'is too long with the values of its variables';
+const TOO_LONG = 'is too long after variable substitution';
 
 export class InterpolationError extends Error {}
 
@@ -24,7 +24,7 @@ export function interpolate(
   unset: (name: string) => void,
   depth = 0,
 ): string {
-  if (depth > DEPTH_MAX) throw new InterpolationError('has too many variables within each other');
+  if (depth > DEPTH_MAX) throw new InterpolationError('has too many nested variables');
   const references = new RegExp(REFERENCE, 'g');
   let result = '';
   let end = 0;

@@ -89,7 +89,7 @@ export class Neighbours<Service extends Neighbour> {
         const { condition, required } = (Array.isArray(declared) ? {} : declared[name]) ?? {};
         if (required !== false && !keys.has(name)) at.refuse(`there is no service ${name}`);
         if (condition === 'service_completed_successfully')
-          at.refuse(`${name} is a program that ends: write a task for it, and leave it out here`);
+          at.refuse(`${name} runs to completion: declare it as a task, and remove it here`);
       }
       for (const name of networksOf(service))
         if (name !== 'default' && !networks.has(name))
@@ -100,7 +100,7 @@ export class Neighbours<Service extends Neighbour> {
     const first = this.#all.find(({ service }) => dependenciesOf(service).length > 0);
     first?.place
       .at('depends_on')
-      .note('all services start at once, and a program that ends is restarted');
+      .note('all services start at the same time, and a program that exits is restarted');
   }
 
   /** Reports names that change, and those that would be the same. */
@@ -113,7 +113,7 @@ export class Neighbours<Service extends Neighbour> {
       keys.set(name, key);
       if (key !== name) place.note(`is called ${name}; other services also find it as ${key}`);
       if (service.container_name !== undefined && service.container_name !== name)
-        place.at('container_name').note('only other services find the service under this name');
+        place.at('container_name').note('only other services can reach the service by this name');
     }
   }
 
@@ -139,7 +139,7 @@ export class Neighbours<Service extends Neighbour> {
     const useOf = (other: Service) => this.#useOf(user, other, ports.get(other) ?? []);
     if (others.length <= limits.usedServices) return others.map(useOf);
     user.place.note(
-      `can connect to at most ${limits.usedServices} services: only to those in depends_on, and those that its environment, command or configs name`,
+      `can connect to at most ${limits.usedServices} services: only those in depends_on and those named in its environment, command or configs`,
     );
     const dependencies = dependenciesOf(user.service);
     const isUsed = (other: Service) =>
@@ -152,7 +152,7 @@ export class Neighbours<Service extends Neighbour> {
     const [named, ...more] = portsIn(mentions);
     if (more.length > 0)
       user.place.refuse(
-        `connects to ports ${[named, ...more].join(' and ')} of ${used.key}, but a name leads to only one port`,
+        `connects to ports ${[named, ...more].join(' and ')} of ${used.key}, but a name maps to only one port`,
       );
     const port = ports.find(({ containerPort }) => containerPort === named);
     const isFirst = port === undefined || port === ports[0];

@@ -11,19 +11,19 @@ export interface OtherFields {
   readonly noted: Readonly<Record<string, string>>;
 }
 
-const RESOLVE = 'apply the output of `docker compose config` instead, which contains all of it';
+const RESOLVE = 'apply the output of `docker compose config` instead, which resolves it';
 const NO_SHARING = 'containers share nothing but volumes';
-const NO_RIGHTS = 'containers get more rights only by cap_add and devices';
-const NO_CONFINEMENT = 'containers get fewer rights only by cap_drop and user';
-const NOT_RESERVED = 'cannot be reserved: name the paths in devices of the service';
-const NO_KERNEL_SETTINGS = 'containers have the default settings of the kernel';
-const OWN_DNS = 'containers have the name servers of their node';
-const OWN_NETWORK = 'containers have a network of their own';
+const NO_RIGHTS = 'use cap_add and devices to give a container more privileges';
+const NO_CONFINEMENT = "use cap_drop and user to reduce a container's privileges";
+const NOT_RESERVED = "cannot be reserved: list the paths under the service's devices";
+const NO_KERNEL_SETTINGS = 'containers use the default kernel settings';
+const OWN_DNS = "containers use their node's DNS servers";
+const OWN_NETWORK = 'each container has its own network';
 const LIMITS = 'use deploy.resources.limits';
 const ONLY_VOLUMES = 'use a volume';
-const ONLY_FOLDERS = 'a volume is a folder of its node';
-const OWN_NAME = 'has no effect: its name is that in the file';
-const NO_HOOKS = 'make it a part of the command';
+const ONLY_FOLDERS = 'a volume is a folder on its node';
+const OWN_NAME = 'has no effect: the key in the file is used as the name';
+const NO_HOOKS = 'make it part of the command';
 
 export const FILE_FIELDS: OtherFields = {
   refused: { include: RESOLVE, models: 'Tendril runs only containers' },
@@ -35,10 +35,10 @@ export const FILE_FIELDS: OtherFields = {
 export const SERVICE_FIELDS: OtherFields = {
   refused: {
     extends: RESOLVE,
-    profiles: 'there are no profiles: move the service to a file of its own, or leave out profiles',
+    profiles: 'profiles are not supported: move the service to its own file, or remove profiles',
     privileged: NO_RIGHTS,
     device_cgroup_rules: NO_RIGHTS,
-    gpus: 'use resources.devices in a manifest of Tendril (docs/how-to/devices.md)',
+    gpus: 'use resources.devices in a Tendril manifest (docs/how-to/devices.md)',
     group_add: NO_RIGHTS,
     use_api_socket: NO_RIGHTS,
     read_only: NO_CONFINEMENT,
@@ -58,8 +58,8 @@ export const SERVICE_FIELDS: OtherFields = {
     dns: OWN_DNS,
     dns_opt: OWN_DNS,
     dns_search: OWN_DNS,
-    extra_hosts: 'containers find only services by name',
-    external_links: 'containers find only services of the same file by name',
+    extra_hosts: 'containers can resolve only service names',
+    external_links: 'containers can resolve only the names of services in the same file',
     ipc: NO_SHARING,
     pid: NO_SHARING,
     uts: NO_SHARING,
@@ -73,13 +73,13 @@ export const SERVICE_FIELDS: OtherFields = {
     cpu_rt_period: LIMITS,
     cpu_rt_runtime: LIMITS,
     cpuset: LIMITS,
-    init: 'the program itself is the first process of its container: start it with an init program',
-    stop_signal: 'programs are stopped with the signal that their image names, or else SIGTERM',
+    init: 'the program runs as PID 1 in its container: start it through an init program',
+    stop_signal: "programs are stopped with their image's STOPSIGNAL, or SIGTERM by default",
     post_start: NO_HOOKS,
     pre_stop: NO_HOOKS,
     provider: 'Tendril runs only containers',
     models: 'Tendril runs only containers',
-    label_file: 'write them to labels',
+    label_file: 'move them to labels',
   },
   noted: {
     annotations: 'has no effect',
@@ -87,19 +87,19 @@ export const SERVICE_FIELDS: OtherFields = {
     cpu_shares: 'has no effect',
     develop: 'has no effect',
     logging: 'has no effect: each node keeps the output for `tendril logs`',
-    mem_reservation: 'has no effect: a limit is reserved, too',
+    mem_reservation: 'has no effect: the limit is also the reservation',
     mem_swappiness: 'has no effect',
     memswap_limit: 'has no effect: with a memory limit, containers do not swap',
     oom_kill_disable: 'has no effect',
     oom_score_adj: 'has no effect',
     pids_limit: 'has no effect',
-    stdin_open: 'has no effect: a program that reads from a terminal ends at once',
-    tty: 'has no effect: a program that reads from a terminal ends at once',
+    stdin_open: 'has no effect: a program that reads from a terminal exits immediately',
+    tty: 'has no effect: a program that reads from a terminal exits immediately',
   },
 };
 
 export const DEPLOY_FIELDS: OtherFields = {
-  refused: { placement: 'write a manifest of Tendril for this service, with spec.placement' },
+  refused: { placement: 'write a Tendril manifest for this service, with spec.placement' },
   noted: {
     endpoint_mode: 'has no effect',
     labels: 'has no effect: use the labels of the service',
@@ -116,7 +116,7 @@ export const UPDATE_FIELDS: OtherFields = {
     failure_action: ROLLED_BACK,
     max_failure_ratio: ROLLED_BACK,
     monitor: ROLLED_BACK,
-    parallelism: 'has no effect: instances are replaced one after the other',
+    parallelism: 'has no effect: instances are replaced one at a time',
   },
 };
 
@@ -127,7 +127,7 @@ export const AMOUNT_FIELDS: OtherFields = {
 
 export const VOLUME_FIELDS: OtherFields = {
   refused: {
-    external: 'Tendril cannot use the volumes of Docker: mount their folder instead',
+    external: "Tendril cannot use Docker volumes: mount the volume's folder instead",
     driver: ONLY_FOLDERS,
     driver_opts: ONLY_FOLDERS,
   },
@@ -136,8 +136,8 @@ export const VOLUME_FIELDS: OtherFields = {
 
 export const NETWORK_FIELDS: OtherFields = {
   refused: {
-    external: 'services reach only those of the same file by name',
-    internal: 'containers can always connect to the outside',
+    external: 'services can resolve only the names of services in the same file',
+    internal: 'containers can always make outbound connections',
     driver: OWN_NETWORK,
   },
   noted: {
@@ -153,10 +153,10 @@ export const NETWORK_FIELDS: OtherFields = {
 
 export const CONTENTS_FIELDS: OtherFields = {
   refused: {
-    external: 'name its file here, or use a manifest of Tendril',
-    driver: 'name its file here',
-    driver_opts: 'name its file here',
-    template_driver: 'the text stays as it is',
+    external: 'specify its file here, or use a Tendril manifest',
+    driver: 'specify its file here',
+    driver_opts: 'specify its file here',
+    template_driver: 'templates are not expanded',
   },
   noted: { name: OWN_NAME, labels: 'has no effect' },
 };

@@ -112,8 +112,8 @@ function checkBuild(image: unknown, place: Place): void {
     place
       .at('build')
       .refuse(
-        'Tendril builds no images: add image: NAME, and run `docker compose build`. Other machines get the image ' +
-          'by `docker compose push`, or by `docker save` and `docker load`',
+        'Tendril does not build images: add image: NAME and run `docker compose build`. Distribute the image ' +
+          'with `docker compose push`, or with `docker save` and `docker load`',
       );
   else
     place

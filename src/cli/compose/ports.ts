@@ -58,10 +58,10 @@ function publishedPorts(port: string | number | LongPort, place: Place): Unnamed
   const outside = long.published ? rangeOf(String(long.published)) : null;
   if (protocol !== 'tcp' && protocol !== 'udp') place.refuse(`${protocol} is neither tcp nor udp`);
   else if (inside === null || (long.published && outside?.length !== inside.length))
-    place.refuse('expected as many ports of the node as ports of the container');
+    place.refuse('expected the same number of host ports and container ports');
   else if (!ANY.test(address) && !LOOPBACK.test(address))
     place.refuse(
-      `a port cannot be bound to ${address}, because each node has other addresses: leave it out`,
+      `a port cannot be bound to ${address}, because addresses differ between nodes: remove the address`,
     );
   else
     return inside.map((containerPort, index) => ({

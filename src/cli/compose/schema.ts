@@ -5,7 +5,7 @@
 import * as z from 'zod/mini';
 
 const scalar = z.pipe(
-  z.union([z.string(), z.number(), z.boolean()], 'expected text or a number'),
+  z.union([z.string(), z.number(), z.boolean()], 'expected a string or a number'),
   z.transform(String),
 );
 const number = z.pipe(
@@ -25,9 +25,9 @@ const list = z.array(scalar);
 /** `[NAME=value, NAME]` or `{ NAME: value }`. */
 const assignments = z.union(
   [list, z.record(z.string(), z.nullable(scalar))],
-  'expected a list of NAME=value, or names with values',
+  'expected a list of NAME=value, or a map',
 );
-const command = z.union([z.string(), list], 'expected text or a list');
+const command = z.union([z.string(), list], 'expected a string or a list');
 
 const envFileSchema = z.strictObject({
   path: z.string(),

@@ -55,7 +55,7 @@ export function pullPolicyOf({ pull_policy: policy }: ComposeService, place: Pla
   if (policy === 'always' || policy === 'never') return { imagePullPolicy: policy };
   if (policy === 'missing' || policy === 'if_not_present') return { imagePullPolicy: 'if-missing' };
   if (/^(build|refresh|daily|weekly|every_.+)$/.test(policy ?? ''))
-    at.note('has no effect: only always, missing and never do');
+    at.note('has no effect: only always, missing and never are supported');
   else if (policy !== undefined) at.refuse('expected always, missing or never');
   return {};
 }
@@ -77,7 +77,7 @@ export function replicasOf({ deploy, scale }: ComposeService, place: Place): num
   if (mode !== 'replicated')
     place
       .at('deploy', 'mode')
-      .refuse(`${mode} is not supported: for a program that ends, write a task`);
+      .refuse(`${mode} is not supported: for a program that runs to completion, declare a task`);
   return replicas ?? scale ?? 1;
 }
 
@@ -89,7 +89,7 @@ export function resourcesOf(service: ComposeService, place: Place): object {
   const at = place.at('deploy', 'resources');
   for (const name of ['cpus', 'memory'] as const)
     if (reservations[name] !== undefined && limits[name] === undefined)
-      at.at('reservations', name).note('has no effect without a limit, which is reserved');
+      at.at('reservations', name).note('has no effect without a limit, because the limit is the reservation');
   const [written, memoryPlace] =
     limits.memory === undefined
       ? [service.mem_limit, place.at('mem_limit')]
@@ -99,8 +99,8 @@ export function resourcesOf(service: ComposeService, place: Place): object {
   return { cpu: limits.cpus ?? service.cpus ?? 0, ...(memory && { memory }) };
 }
 
-const RESTARTED = 'a program that ends is always restarted';
-const USE_TASK = `${RESTARTED}: if it should run once, write a task`;
+const RESTARTED = 'a program that exits is always restarted';
+const USE_TASK = `${RESTARTED}: if it should run once, declare a task`;
 
 /** Tendril restarts every program that ends. */
 export function restartOf({ deploy, restart }: ComposeService, place: Place): object {
@@ -112,7 +112,7 @@ export function restartOf({ deploy, restart }: ComposeService, place: Place): ob
       : [policy.condition, at.at('condition')];
   if (condition === 'no' || condition === 'none') conditionPlace.refuse(USE_TASK);
   else if (condition?.startsWith('on-failure'))
-    conditionPlace.note(`${RESTARTED}, also after exit code 0`);
+    conditionPlace.note(`${RESTARTED}, even after exit code 0`);
   else if (condition !== undefined && !['always', 'any', 'unless-stopped'].includes(condition))
     conditionPlace.refuse('expected always, unless-stopped or on-failure');
   if (policy.max_attempts !== undefined) at.at('max_attempts').note(`has no effect: ${RESTARTED}`);

@@ -8,7 +8,7 @@ export function splitWords(text: string): readonly string[] | { readonly problem
   const words: string[] = [];
   let word: string | null = null;
   for (const [part, single, double, escaped, other] of text.trim().matchAll(PART)) {
-    if (other === "'" || other === '"') return { problem: `has no second ${other}` };
+    if (other === "'" || other === '"') return { problem: `has no closing ${other}` };
     if (other !== undefined)
       return { problem: `no shell interprets "${other}": write it as [sh, -c, "..."]` };
     if (/^\s/.test(part)) {

@@ -39,7 +39,7 @@ const DROPPED_OPTIONS: Readonly<Record<string, string>> = {
   nocopy: 'an empty volume gets the files of the image',
   propagation: 'the container does not see later mounts',
   selinux: 'Tendril sets no SELinux labels',
-  subpath: 'the container gets the whole volume',
+  subpath: 'the whole volume is mounted',
 };
 
 export function storageOf(
@@ -122,7 +122,7 @@ export function checkVolumes(services: readonly VolumeUser[]): void {
     for (const { name } of volumes) {
       const user = users.get(name);
       if (user !== undefined && user !== service)
-        at.refuse(`services cannot share a volume, and ${user} uses ${name}, too`);
+        at.refuse(`services cannot share a volume, and ${user} also uses ${name}`);
       users.set(name, service);
     }
   }
@@ -165,7 +165,7 @@ function onNode(source: string, place: Place, { absolutePathOf }: VolumeContext)
     return `/${source}`;
   }
   place.note(
-    `is ${path} on the node, where it must exist; only a text file with :ro is sent along`,
+    `is ${path} on the node, where it must exist; only a text file with :ro is uploaded`,
   );
   return path;
 }

@@ -234,7 +234,7 @@ it('sends the ID token of a login to no other CA', async () => {
   await saveContext({ ...context('hq'), login }, { makeCurrent: true }, place());
   const ca = join(place().home, 'site.pem');
   await writeFile(ca, '-----BEGIN CERTIFICATE-----\nof a site');
-  await expect(chooseTarget(place(), { server: 'site', ca })).rejects.toThrow('for another CA');
+  await expect(chooseTarget(place(), { server: 'site', ca })).rejects.toThrow('for a different CA');
 });
 
 it('keeps the CA of the context for --server, unless --site names a cluster', async () => {
@@ -245,5 +245,5 @@ it('keeps the CA of the context for --server, unless --site names a cluster', as
   const site = await choose({ server: 'other', site: 'eu/munich' });
   expect(site).toMatchObject({ caPem: null, site: ['eu', 'munich'] });
   await expect(choose({ site: 'eu' })).rejects.toThrow('--server');
-  await expect(choose({ server: 'other', site: 'eu', token: 'x' })).rejects.toThrow('of a user');
+  await expect(choose({ server: 'other', site: 'eu', token: 'x' })).rejects.toThrow('a user token');
 });

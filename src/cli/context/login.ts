@@ -123,5 +123,5 @@ function remainingMs(idToken: string): number {
 }
 
 function describe({ error, error_description: text }: z.output<typeof refusalSchema>): string {
-  return `the provider says: ${printable(text ?? error).slice(0, limits.reasonLength)}`;
+  return `the provider reports: ${printable(text ?? error).slice(0, limits.reasonLength)}`;
 }

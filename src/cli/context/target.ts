@@ -85,7 +85,7 @@ export async function chooseTarget(
   if (token === undefined && context?.login && caPem?.trim() !== context.caPem.trim())
     throw new CodedError(
       'invalid_request',
-      `the login of context ${context.name} is for another CA; use --cluster to reach a site`,
+      `the login of context ${context.name} is for a different CA; use --cluster to reach a site`,
     );
   return {
     origin,
@@ -124,7 +124,7 @@ function checkSite(
   if (server === undefined)
     throw new CodedError('invalid_request', '--site needs the address of the site in --server');
   if (!isTokenOfUser(token))
-    throw new CodedError('invalid_request', '--site needs the token of a user');
+    throw new CodedError('invalid_request', '--site needs a user token');
   return checkCluster(text);
 }
 

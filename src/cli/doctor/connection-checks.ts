@@ -43,7 +43,7 @@ export async function checkConnection(shell: Shell, flags: ConnectionFlags): Pro
     const started = shell.nowMs();
     const answer = await transport.json('GET', '/v1/ca');
     const tookMs = shell.nowMs() - started;
-    checks.push({ name: 'reach', result: 'ok', finding: `answers in ${tookMs} ms` });
+    checks.push({ name: 'reach', result: 'ok', finding: `responds in ${tookMs} ms` });
     checks.push(...checkClock(answer, started + tookMs / 2));
     if (transport.certificate)
       checks.push(checkExpiry(transport.certificate.notAfterMs - shell.nowMs()));
@@ -57,7 +57,7 @@ export async function checkConnection(shell: Shell, flags: ConnectionFlags): Pro
       result: status.software === shell.software ? 'ok' : 'warn',
       finding: `orchestrator ${status.software}, this program ${shell.software}`,
       ...(status.software !== shell.software && {
-        advice: 'Upgrade the older one. Until then, only what both versions support works.',
+        advice: 'Upgrade the older one. Until then, only features that both versions support are available.',
       }),
     });
     const { parent } = status;
@@ -67,7 +67,7 @@ export async function checkConnection(shell: Shell, flags: ConnectionFlags): Pro
         result: 'warn',
         finding: `${parent.url} has not been connected for ${formatAge(shell.nowMs() - parent.sinceMs)}${parent.problem ? `: ${parent.problem}` : ''}`,
         advice:
-          'Check the network between them. The cluster keeps working, and reconnects by itself.',
+          'Check the network between them. The cluster keeps running and reconnects automatically.',
       });
   } catch (error) {
     checks.push(failed(checks.some((check) => check.name === 'reach') ? 'token' : 'reach', error));
@@ -119,7 +119,7 @@ function checkExpiry(leftMs: number): Check {
     name: 'certificate',
     result: 'warn',
     finding,
-    advice: 'The orchestrator should have renewed it. See its log, and restart it.',
+    advice: 'The orchestrator should have renewed it. Check its log and restart it.',
   };
 }
 

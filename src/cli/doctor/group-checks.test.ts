@@ -36,7 +36,7 @@ const found = (view: GroupView) =>
   checkGroup(view).map(({ result, finding }) => `${result}: ${finding}`);
 
 it('says how many voters may fail', () => {
-  expect(found(group([replica('n1')]))).toEqual(['ok: 1 voter, leader n1, no voter may fail']);
+  expect(found(group([replica('n1')]))).toEqual(['ok: 1 voter, leader n1, cannot tolerate a voter failure']);
   expect(
     found(
       group([
@@ -46,7 +46,7 @@ it('says how many voters may fail', () => {
         replica('n4', { role: 'learner', wanted: 'learner' }),
       ]),
     ),
-  ).toEqual(['ok: 3 voters and 1 learner, leader n1, one voter may fail']);
+  ).toEqual(['ok: 3 voters and 1 learner, leader n1, tolerates one voter failure']);
 });
 
 it('distinguishes a lost quorum from an election', () => {
@@ -59,7 +59,7 @@ it('distinguishes a lost quorum from an election', () => {
     'fail: no quorum: n1 cannot reach n2, n3',
   ]);
   expect(found(group([n1, replica('n2'), n3], { leader: null }))).toEqual([
-    'warn: no leader: an election is running',
+    'warn: no leader: an election is in progress',
   ]);
   expect(
     found(group([replica('n1', { wanted: null, leads: false })], { leader: null, quorum: false })),
@@ -76,7 +76,7 @@ it('names unreachable replicas, unfinished changes of roles, and slow replicas',
   ]);
   expect(found(view)).toEqual([
     'warn: unreachable: n2 (voter)',
-    'warn: n4 is a learner, and becomes a voter',
+    'warn: n4 is a learner, and is becoming a voter',
     'warn: n4 is 5000 entries behind',
   ]);
   expect(checkGroup(view)[0]?.advice).toContain('If one more voter fails');

@@ -28,7 +28,7 @@ function withoutLeader({ quorum, replicas }: GroupView, self: ReplicaView | unde
     return {
       name,
       result: 'warn',
-      finding: 'no leader: an election is running',
+      finding: 'no leader: an election is in progress',
       advice: 'Try again in a few seconds.',
     };
   const away = replicas.filter(({ connected }) => !connected).map((replica) => replica.name);
@@ -37,8 +37,8 @@ function withoutLeader({ quorum, replicas }: GroupView, self: ReplicaView | unde
     result: 'fail',
     finding: `no quorum: ${self?.name ?? 'this replica'} cannot reach ${away.join(', ')}`,
     advice:
-      'Start these replicas again, or repair the network between them. Until then nothing can be changed, ' +
-      'but instances keep running. If the replicas are lost forever: tendril recover.',
+      'Restart these replicas, or repair the network between them. Until then nothing can be changed, ' +
+      'but instances keep running. If the replicas are permanently lost: tendril recover.',
   };
 }
 
@@ -55,7 +55,7 @@ function unreachable({ replicas }: GroupView): Check[] {
       finding: `unreachable: ${words}`,
       advice:
         (spare > 0 ? '' : 'If one more voter fails, nothing can be changed. ') +
-        'Start them again, or repair the network. If one is lost forever: tendril node remove NAME.',
+        'Restart them, or repair the network. If one is permanently lost: tendril node remove NAME.',
     },
   ];
 }
@@ -66,7 +66,7 @@ function unfinished({ replicas }: GroupView): Check[] {
   const words = waiting.map(({ name, role, wanted }) =>
     wanted === null
       ? `${name} is being removed`
-      : `${name} is ${role === null ? 'joining' : `a ${role}`}, and becomes a ${wanted}`,
+      : `${name} is ${role === null ? 'joining' : `a ${role}`}, and is becoming a ${wanted}`,
   );
   return [
     {
@@ -74,7 +74,7 @@ function unfinished({ replicas }: GroupView): Check[] {
       result: 'warn',
       finding: words.join('; '),
       advice:
-        'Wait. It is done as soon as the replica is connected and has received the whole log.',
+        'Wait for the replica to connect and catch up with the log.',
     },
   ];
 }
@@ -105,10 +105,10 @@ function asWanted({ replicas, leader, paused }: GroupView): string {
   const led = leader === null ? (paused ? 'on demand, paused' : '') : `leader ${leader}`;
   const can =
     spare === 0
-      ? 'no voter may fail'
+      ? 'cannot tolerate a voter failure'
       : spare === 1
-        ? 'one voter may fail'
-        : `${spare} voters may fail`;
+        ? 'tolerates one voter failure'
+        : `tolerates ${spare} voter failures`;
   return [who, led, can].filter((part) => part !== '').join(', ');
 }
 

@@ -278,7 +278,7 @@ describe('invalid manifests', () => {
       [
         'web.yaml:3:5: services.web.image: an image such as nginx',
         'web.yaml:5:20: services.web.environment["1"]: an environment variable name may contain only letters',
-        'web.yaml:6:5: services.web.privileged: containers get more rights only by',
+        'web.yaml:6:5: services.web.privileged: use cap_add and devices',
         'web.yaml:7:5: services.web.env_file: no.env does not exist',
       ],
     ],

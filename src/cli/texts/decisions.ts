@@ -13,19 +13,19 @@ export const CAUSES: Readonly<Record<DecisionCause, string>> = {
   migrate: 'the replaced instance had to move',
   update: 'the replaced instance had an older spec',
   refused: 'the first choice refused the instance',
-  latency: 'users had long round trips',
+  latency: 'users had high latency',
   overload: 'an instance was overloaded',
-  demand: 'a user asked for the service, which had no instance',
+  demand: 'a user requested the service while it had no instance',
 };
 
 const REJECTIONS: Readonly<Record<RejectionReason, string>> = {
   not_connected: 'not connected',
   cordoned: 'cordoned',
-  excluded: 'refused it before, or had to be left',
+  excluded: 'refused it earlier, or being vacated',
   host_port: 'with the host port in use',
   not_named: 'not the requested node or cluster',
   no_nodes: 'without nodes',
-  resources: 'with too few free resources',
+  resources: 'with insufficient free resources',
   unsuitable: 'that do not meet the requirements',
 };
 

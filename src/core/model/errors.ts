@@ -359,6 +359,11 @@ export class CodedError extends Error {
   get hint(): string {
     return ERRORS[this.code].hint;
   }
+
+  /** Omits the class name, which means nothing to the reader of a log. */
+  override toString(): string {
+    return this.message;
+  }
 }
 
 /** For an error that crosses a connection: the receiver's `CodedError` adds the title again. */

@@ -54,13 +54,13 @@ function addTotals(registry: Registry, backend: OrchestratorBackend): void {
   addGauge(
     registry,
     'tendril_services',
-    'Services, those of the parent included.',
+    "Services, including the parent's.",
     () => backend.services().length,
   );
   addGauge(
     registry,
     'tendril_instances_wanted',
-    'Instances that shall run.',
+    'Desired instances.',
     () => backend.status().instances.wanted,
   );
   addGauge(
@@ -109,7 +109,7 @@ function addUplinks(registry: Registry, counters: UplinkCounters): void {
 }
 
 function addRelay(registry: Registry, counters: RelayCounters): void {
-  const sessions = 'Sessions between nodes that this orchestrator passes on';
+  const sessions = 'Sessions between nodes that this orchestrator relays';
   addGauge(registry, 'tendril_relay_sessions', `${sessions}.`, () => counters.openStreams);
   addGauge(
     registry,
@@ -117,11 +117,11 @@ function addRelay(registry: Registry, counters: RelayCounters): void {
     `${sessions}, since the start.`,
     () => counters.streams,
   );
-  addGauge(registry, 'tendril_relay_bytes_total', 'Bytes in them.', () => counters.bytes);
+  addGauge(registry, 'tendril_relay_bytes_total', 'Bytes in relayed sessions.', () => counters.bytes);
   addGauge(
     registry,
     'tendril_relay_refusals_total',
-    'Those that were refused.',
+    'Relayed sessions that were refused.',
     () => counters.refusals,
   );
 }
@@ -154,7 +154,7 @@ function addNodeUse(registry: Registry, backend: OrchestratorBackend): void {
   for (const resource of ['cpu', 'memory'] as const)
     new Gauge({
       name: `tendril_node_${resource}_use_ratio`,
-      help: `Use of the ${resource === 'cpu' ? 'CPU' : resource} by node, from 0 to 1.`,
+      help: `Utilisation of ${resource === 'cpu' ? 'CPU' : resource} by node, from 0 to 1.`,
       labelNames: ['node'],
       registers: [registry],
       collect() {
@@ -170,8 +170,8 @@ function addPublishedPorts(
   published: { readonly uses: readonly PortUse[] },
 ): void {
   for (const [field, name, help] of [
-    ['open', 'connections', 'Open connections of users by published port.'],
-    ['refused', 'refusals_total', 'Connections of users that were refused, by published port.'],
+    ['open', 'connections', 'Open client connections by published port.'],
+    ['refused', 'refusals_total', 'Refused client connections by published port.'],
   ] as const)
     new Gauge({
       name: `tendril_published_port_${name}`,

@@ -15,7 +15,7 @@ const METRICS: Readonly<Record<keyof Reading, FigureMetric>> = {
   memoryBytes: { name: 'memory_used_bytes', help: 'Memory in use', divisor: 1 },
   totalMemoryBytes: { name: 'memory_bytes', help: 'Memory offered or reserved', divisor: 1 },
   diskPercent: { name: 'disk_use_ratio', help: 'Use of the fullest disk', divisor: 100 },
-  loadPercent: { name: 'load_ratio', help: 'Load average for each core', divisor: 100 },
+  loadPercent: { name: 'load_ratio', help: 'Load average per core', divisor: 100 },
 };
 
 /** Returns a function that sets the values, before each scrape. */

@@ -14,7 +14,7 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('recover')
     .description(
-      'Makes one replica the only one, after a majority of the voters is lost forever. Stop this replica first.\n\n' +
+      'Makes one replica the only one, after a majority of the voters is permanently lost. Stop this replica first.\n\n' +
         'Changes that only the other replicas had are lost. The others must never start again with their data: ' +
         'delete their data directories.',
     )

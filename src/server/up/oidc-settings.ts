@@ -22,10 +22,10 @@ export interface OidcFlags {
 
 export function addOidcFlags(command: Command): void {
   command
-    .option('--oidc-issuer <URL>', 'accept the users of this identity provider')
+    .option('--oidc-issuer <URL>', 'accept users from this OpenID Connect provider')
     .option('--oidc-client-id <ID>', 'client id at the provider (default: derived from the CA)')
     .option('--oidc-groups-claim <NAME>', `claim with the groups (default: ${GROUPS_CLAIM})`)
-    .option('--no-oidc-issuer', 'accept these users no more');
+    .option('--no-oidc-issuer', 'stop accepting OpenID Connect users');
 }
 
 /** Undefined: there is no provider. Throws `invalid_request`. */

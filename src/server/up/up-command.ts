@@ -22,7 +22,7 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('up')
     .description(
-      'Starts a node and keeps running until Ctrl-C. Instances continue after it has stopped.\n\n' +
+      'Starts a node and runs until Ctrl-C. Instances keep running after the node stops.\n\n' +
         'Without --join and --parent, the node is a new orchestrator that also runs services. ' +
         'A later start with the same data directory needs no flags: the node remembers them.',
     );

@@ -76,7 +76,7 @@ export function addFlags(command: Command): void {
   addReplicaFlags(
     command.optionsGroup('Several replicas of an orchestrator (docs/how-to/replicas.md):'),
   );
-  addUserFlags(command.optionsGroup('Leading users to services:'));
+  addUserFlags(command.optionsGroup('Routing users to services:'));
   addOidcFlags(command.optionsGroup('Signing in with OpenID Connect (docs/how-to/login.md):'));
   addLogFlags(command.optionsGroup('The log in etcd:'));
   addOutputFlags(command.optionsGroup('Options:'));
@@ -90,7 +90,7 @@ function addJoinFlags(command: Command): void {
     )
     .option('--name <NAME>', 'name of the node (default: the host name)')
     .option('--join <URL>', 'join this orchestrator as a worker: https://HOST:7443; needs a token')
-    .option('--parent <URL>', 'be a cluster of this orchestrator: https://HOST:7443; needs a token')
+    .option('--parent <URL>', 'join this orchestrator as a cluster: https://HOST:7443; needs a token')
     .option(
       '--token-file <FILE>',
       'file with the token for --join or --parent; or TENDRIL_TOKEN, or --token (visible in `ps`)',
@@ -110,7 +110,7 @@ function addReplicaFlags(command: Command): void {
 function addPortFlags(command: Command): void {
   command
     .option('--listen <HOST:PORT>', `address of the API (default: ${DEFAULT_LISTEN}; port 0: any)`)
-    .option('--advertise <NAMES...>', 'host names and addresses for clients, the best first')
+    .option('--advertise <NAMES...>', 'host names and addresses for clients, in order of preference')
     .option(
       '--public-url <URL>',
       'address for nodes, clusters and replicas if a router forwards the port: https://HOST:PORT',
@@ -125,13 +125,13 @@ function addUserFlags(command: Command): void {
   command
     .option(
       '--dns <ADDRESS:PORT>',
-      'tell users by DNS where services are; the port is open to strangers (see docs/how-to/dns.md)',
+      'answer DNS queries for services; the port is unauthenticated (see docs/how-to/dns.md)',
     )
     .option('--dns-zone <DOMAIN>', 'with --dns: the domain of the services: SERVICE.DOMAIN')
-    .option('--no-dns', 'answer no DNS questions any more')
+    .option('--no-dns', 'stop answering DNS queries')
     .option(
       '--user-positions <FILE>',
-      'where users are, by their address: an .mmdb file with cities, or CSV (see docs/how-to/dns.md)',
+      'user locations by IP address: an .mmdb city database, or CSV (see docs/how-to/dns.md)',
     );
 }
 
@@ -143,7 +143,7 @@ function addLogFlags(command: Command): void {
     )
     .option(
       '--log-ca <FILE>',
-      'with etcds://: CA certificate of etcd (default: the CAs of the system)',
+      'with etcds://: CA certificate of etcd (default: the system CAs)',
     )
     .option('--log-cert <FILE>', 'with etcds://: client certificate')
     .option('--log-key <FILE>', 'with etcds://: private key of the client certificate')
@@ -161,14 +161,14 @@ function addMachineFlags(command: Command): void {
       '--policy-module <FILE>',
       'your own scheduler, in JavaScript (see docs/how-to/scheduling.md)',
     )
-    .option('--no-policy-module', 'use no policy module any more')
+    .option('--no-policy-module', 'stop using the policy module')
     .option('--label <KEY=VALUE...>', 'labels of the node, for placement')
     .option('--position <LAT,LON>', 'position of the machine, in degrees')
-    .option('--position-from <FILE>', 'the same from a file, again after each change: it moves')
+    .option('--position-from <FILE>', 'read the position from a file and reload it on change, for a moving node')
     .option('--address <ADDRESS>', 'address of the instances on this node (default: detected)')
     .option(
       '--peer-port <PORT>',
-      'accept connections of services directly from other nodes; 0: only over the orchestrators (default)',
+      'accept service connections directly from other nodes; 0: relay through the orchestrators (default)',
     )
     .option(
       '--load <WEIGHTS>',
@@ -177,7 +177,7 @@ function addMachineFlags(command: Command): void {
     .option('--load-from <FILE>', 'take the load from a JSON file, for experiments')
     .option(
       '--overload <LIMITS>',
-      `use of the machine above which users of self-organising services go elsewhere (default: ${formatOverload(OVERLOAD_LIMITS)})`,
+      `utilisation above which users of self-organising services are routed elsewhere (default: ${formatOverload(OVERLOAD_LIMITS)})`,
     )
     .option('--cpu <CORES>', 'cores for services (default: all)')
     .option('--memory <SIZE>', 'memory for services, for example 4Gi (default: all)')
@@ -187,7 +187,7 @@ function addMachineFlags(command: Command): void {
     )
     .option(
       '--isolation <MODE>',
-      'required, or optional: services may run as the user of tendril (default: required; see docs/explanations/security.md)',
+      "required, or optional: services may run as tendril's user (default: required; see docs/explanations/security.md)",
     );
 }
 

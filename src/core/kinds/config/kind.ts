@@ -15,7 +15,7 @@ export const configKind: ResourceKind<ConfigSpec, ConfigView> = {
   short: ['cfg'],
   permissions: { read: 'configs.read', write: 'configs.write' },
   isNamespaced: true,
-  summary: 'named values and texts that services use as environment variables or files',
+  summary: 'named values that services use as environment variables or files',
   schema: configSchema,
   viewSchema: configViewSchema,
   columns: configColumns,

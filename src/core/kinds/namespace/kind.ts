@@ -21,7 +21,7 @@ export const namespaceKind: ResourceKind<NamespaceSpec, NamespaceView> = {
   plural: 'namespaces',
   short: ['ns'],
   permissions: { read: 'services.read', write: 'namespaces.write' },
-  summary: 'the resources of one team, with names of their own',
+  summary: 'a separate set of resources and names, usually for one team',
   schema: namespaceSchema,
   viewSchema: namespaceViewSchema,
   columns: namespaceColumns,

@@ -16,7 +16,7 @@ export const userKind: ResourceKind<UserSpec, UserView> = {
   plural: 'users',
   short: [],
   permissions: { read: 'users.read', write: 'users.write' },
-  summary: 'people and programs that use the API with tokens of their own',
+  summary: 'people and programs that use the API with their own tokens',
   schema: userSchema,
   viewSchema: userViewSchema,
   columns: userColumns,

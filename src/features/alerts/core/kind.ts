@@ -22,7 +22,7 @@ export const alertKind: ResourceKind<AlertSpec, AlertView, StoredAlertSpec> = {
   plural: 'alerts',
   short: [],
   permissions: { read: 'system.read', write: 'nodes.write' },
-  summary: 'tells people when nodes are busy, full or silent',
+  summary: 'notifications for nodes that are overloaded, out of disk space or offline',
   schema: alertSchema,
   viewSchema: alertViewSchema,
   columns: alertColumns,

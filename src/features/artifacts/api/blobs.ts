@@ -38,8 +38,8 @@ function userRoutes(api: Api, context: RouteContext, blobs: BlobService): void {
     {
       schema: {
         operationId: 'putBlob',
-        summary: 'Takes a piece of a file for an artifact, and returns how much is there',
-        description: `The body has the type ${PIECE_TYPE}. \`bytes\` is the size of the whole file, and \`from\` the position of the piece. A piece that does not continue what is there is ignored.`,
+        summary: 'Uploads a chunk of an artifact file, and returns how much has been received',
+        description: `The body has the type ${PIECE_TYPE}. \`bytes\` is the size of the whole file, and \`from\` the position of the chunk. A chunk that does not start at the end of the received data is ignored.`,
         tags,
         params: blobParamsSchema,
         querystring: blobQuerySchema,
@@ -63,7 +63,7 @@ function userRoutes(api: Api, context: RouteContext, blobs: BlobService): void {
     {
       schema: {
         operationId: 'getBlob',
-        summary: 'Returns a file of an artifact, from a position on',
+        summary: 'Returns a file of an artifact, starting at an offset',
         tags,
         params: blobParamsSchema,
         querystring: blobQuerySchema,
@@ -90,7 +90,7 @@ function childRoute(api: Api, context: RouteContext, blobs: BlobService): void {
       onRequest: async (request) => blobs.checkChild(authenticatedPeer(request, admission)),
       schema: {
         operationId: 'getBlobAsChild',
-        summary: 'Returns a file of an artifact to a node or a cluster whose work needs it',
+        summary: 'Returns a file of an artifact to a node or a cluster whose workloads need it',
         tags,
         params: blobParamsSchema,
         querystring: blobQuerySchema,
@@ -147,7 +147,7 @@ function replicaRoutes(api: Api, context: RouteContext, blobs: BlobService): voi
       onRequest,
       schema: {
         operationId: 'copyBlobs',
-        summary: 'Copies files from the other replicas, and answers when they are on disk',
+        summary: 'Copies files from the other replicas, and responds when they are on disk',
         tags,
         body: blobsBodySchema,
         response: { 200: emptySchema },

@@ -93,7 +93,7 @@ function readRoutes(api: Api, access: ObjectAccess): void {
       onRequest,
       schema: {
         operationId: 'listInstanceObjects',
-        summary: 'Lists the objects that an instance of the asking node may read',
+        summary: 'Lists the objects that an instance of the calling node may read',
         tags,
         params: instanceParamsSchema,
         querystring: objectsQuerySchema,
@@ -139,7 +139,7 @@ function writeRoutes(api: Api, access: ObjectAccess, blobs: BlobService): void {
       onRequest,
       schema: {
         operationId: 'setInstanceObject',
-        summary: 'Sets an object for an instance; the contents are fetched from the asking node',
+        summary: 'Sets an object for an instance; the contents are fetched from the calling node',
         tags,
         params: instanceObjectParamsSchema,
         body: instanceObjectBodySchema,

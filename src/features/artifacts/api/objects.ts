@@ -51,7 +51,7 @@ function readRoutes(api: Api, context: RouteContext): void {
         operationId: 'getObject',
         summary: 'Returns the version, the size and the hash of an object',
         description:
-          'A cluster also returns objects of its parent, and the last copy while the parent is away.',
+          'A cluster also returns objects of its parent, and its cached copy while the parent is offline.',
         tags,
         params: objectParamsSchema,
         response: { 200: objectViewSchema },
@@ -68,7 +68,7 @@ function writeRoutes(api: Api): void {
     {
       schema: {
         operationId: 'setObjects',
-        summary: 'Sets objects, all or none of them; their contents have to be there',
+        summary: 'Sets objects atomically; their contents must already be uploaded',
         tags,
         body: setObjectsBodySchema,
         response: { 200: outcomeSchema },
@@ -120,7 +120,7 @@ function childRoute(api: Api, context: RouteContext): void {
       },
       schema: {
         operationId: 'getObjectAsChild',
-        summary: 'Returns the same to a cluster, if its work names the object or sites may read it',
+        summary: "Returns an object's version, size and hash to a cluster whose workloads use it, or if it is shared with sites",
         tags,
         params: objectParamsSchema,
         response: { 200: objectViewSchema },

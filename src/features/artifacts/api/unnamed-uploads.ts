@@ -33,11 +33,11 @@ export class UnnamedUploads {
       if (maxBytes === Number.POSITIVE_INFINITY) return;
       if (uploads.diskBytes + diskBytes > maxBytes) {
         const [wanted, most] = [uploads.diskBytes + diskBytes, maxBytes].map(formatBytes);
-        const what = `disk: your uploads without a name would take ${wanted}, and may take ${most}`;
+        const what = `disk: your unnamed uploads would use ${wanted}; the limit is ${most}`;
         throw new CodedError('quota_exceeded', what);
       }
       if (uploads.blobs.size >= limits.knownBlobs)
-        throw new CodedError('limit_reached', `${limits.knownBlobs} uploads without a name`);
+        throw new CodedError('limit_reached', `${limits.knownBlobs} unnamed uploads`);
     }
     uploads.blobs.set(keyOf(blob), { diskBytes, atMs: nowMs });
     uploads.diskBytes += diskBytes;

@@ -22,7 +22,7 @@ export function register(program: Command, shell: Shell): void {
   const group = program
     .command('artifact')
     .description(
-      'Sends files and folders to the orchestrator. Services and tasks find them on their nodes.',
+      'Uploads files and folders to the orchestrator, which distributes them to the nodes of services and tasks.',
     );
   registerPut(group, shell);
   registerGet(group, shell);
@@ -34,7 +34,7 @@ export function register(program: Command, shell: Shell): void {
 function registerPut(group: Command, shell: Shell): void {
   const put = group
     .command('put')
-    .description('Creates or changes an artifact. Services that use it get new instances.')
+    .description('Creates or updates an artifact. Services that use it get new instances.')
     .argument('<name>', 'name of the artifact')
     .argument('<path>', 'file or folder');
   addExamples(put, 'tendril artifact put model ./model.bin').action(
@@ -67,7 +67,7 @@ function registerShare(group: Command, shell: Shell): void {
     .command('share')
     .description('Sets the other namespaces that may use an artifact.')
     .argument('<name>', 'name of the artifact')
-    .argument('[namespaces...]', 'all of them; none ends the sharing');
+    .argument('[namespaces...]', 'the complete list; omit to stop sharing');
   addExamples(share, 'tendril artifact share model shop blog').action(
     (written: string, sharedWith: string[], _flags: unknown, called: Command) =>
       withClient(shell, called, async (client) => {
@@ -84,7 +84,7 @@ function registerGet(group: Command, shell: Shell): void {
     .command('get')
     .description('Writes the contents of an artifact to a new file or folder.')
     .argument('<name>', 'name of the artifact')
-    .argument('[path]', 'where to write it; without it, its name in this folder');
+    .argument('[path]', "destination (default: the artifact's name in the current folder)");
   addExamples(get, 'tendril artifact get model ./model.bin').action(
     (written: string, path: string | undefined, _flags: unknown, called: Command) =>
       withClient(shell, called, async (client) => {

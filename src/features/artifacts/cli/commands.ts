@@ -4,7 +4,7 @@ export const ARTIFACT_COMMANDS: readonly CommandEntry[] = [
   {
     name: 'artifact',
     group: 'Deploy:',
-    summary: 'send files and folders to the orchestrator, for services and tasks',
+    summary: 'upload files and folders for services and tasks',
     load: () => import('./artifact.ts'),
   },
   {

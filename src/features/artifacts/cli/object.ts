@@ -43,7 +43,7 @@ function registerSet(group: Command, shell: Shell): void {
     .argument('<file>', 'file with the new contents')
     .option(
       '--if-version <n>',
-      'only if the object has this version now; 0: only if it does not exist',
+      'only if the object currently has this version; 0: only if it does not exist',
       wholeNumber,
     );
   addExamples(
@@ -77,7 +77,7 @@ function registerGet(group: Command, shell: Shell): void {
     .command('get')
     .description('Writes the contents of an object to a new file.')
     .argument('<key>', 'key of the object')
-    .argument('<file>', 'file to write, or - for the output');
+    .argument('<file>', 'file to write, or - for standard output');
   addExamples(get, 'tendril object get models/latest ./weights.bin').action(
     (written: string, path: string, _flags: unknown, called: Command) =>
       withClient(shell, called, async ({ blobs, objects, transport }) => {
@@ -123,10 +123,10 @@ function registerShare(group: Command, shell: Shell): void {
   const share = group
     .command('share')
     .description(
-      'Sets the other namespaces that may read an object, also after it changes. `sites` stands for all clusters below.',
+      'Sets the other namespaces that may read an object, including later versions. `sites` stands for all clusters below.',
     )
     .argument('<key>', 'key of the object')
-    .argument('[namespaces...]', 'all of them; none ends the sharing');
+    .argument('[namespaces...]', 'the complete list; omit to stop sharing');
   addExamples(
     share,
     'tendril object share models/latest shop blog',
@@ -161,7 +161,7 @@ function registerRemove(group: Command, shell: Shell): void {
 function registerSnapshot(group: Command, shell: Shell): void {
   const snapshot = group
     .command('snapshot')
-    .description('Keeps the present contents of objects as an artifact. Nothing is copied.')
+    .description('Saves the current contents of objects as an artifact, without copying them.')
     .argument('<artifact>', 'name of the artifact')
     .argument('[pattern]', PATTERN, '*');
   addExamples(snapshot, "tendril object snapshot friday 'models/*'").action(
@@ -185,7 +185,7 @@ function registerSnapshot(group: Command, shell: Shell): void {
 function registerRestore(group: Command, shell: Shell): void {
   const restore = group
     .command('restore')
-    .description('Sets objects to the contents that a snapshot has. Other objects stay.')
+    .description('Restores objects from a snapshot. Other objects are unchanged.')
     .argument('<artifact>', 'name of the snapshot, or of any folder');
   addExamples(restore, 'tendril object restore friday').action(
     (written: string, _flags: unknown, called: Command) =>

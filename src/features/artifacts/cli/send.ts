@@ -68,7 +68,7 @@ async function send(
           : bytes.subarray(at, at + limits.blobPieceBytes);
       if (piece.length === 0 && blob.bytes > 0) {
         const what = typeof bytes === 'string' ? bytes : `blob ${blob.sha256}`;
-        throw new CodedError('artifact_damaged', `${what} has changed while it was sent`);
+        throw new CodedError('artifact_damaged', `${what} changed during the upload`);
       }
       const received = await client.send(blob, at, piece);
       sent(received - at);

@@ -177,7 +177,7 @@ test('gives up if nothing arrives', async () => {
   const silent: BlobSource = { read: () => new Promise(() => {}) };
   const { cache } = cacheWith([silent]);
   const reading = cache.read(blobOf('one'), 0);
-  const failure = expect(reading).rejects.toThrow('does not arrive');
+  const failure = expect(reading).rejects.toThrow('download stalled');
   await new Promise(setImmediate);
   clock.advance(limits.blobIdleMs);
   await failure;

@@ -30,6 +30,6 @@ export class BlobFetch {
     const isMet = () => this.#isOver || this.#received > position;
     await this.#progress.waitUntil(this.#clock, limits.blobIdleMs, isMet);
     if (this.#isOver) await this.ended;
-    else if (!isMet()) throw new CodedError('unavailable', 'the file does not arrive');
+    else if (!isMet()) throw new CodedError('unavailable', 'the download stalled');
   }
 }

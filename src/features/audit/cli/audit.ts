@@ -37,7 +37,7 @@ export function register(program: Command, shell: Shell): void {
     .argument('[subject]', 'only records about this, for example service/web, or service')
     .option('--user <name>', 'only records of this user, or of the token with this id')
     .option('--action <action>', 'only this action, for example delete or exec')
-    .option('--since <duration>', 'only records of the last time, for example 2h', durationOption)
+    .option('--since <duration>', 'only records from this period, for example 2h', durationOption)
     .option('--limit <n>', 'maximum number of records', wholeNumber, 50)
     .option('--after <number>', 'list the records after this one, not the newest', wholeNumber);
   addExamples(
@@ -48,7 +48,7 @@ export function register(program: Command, shell: Shell): void {
     const answer = await get(command, `/v1/audit?${queryOf(subject, command.optsWithGlobals())}`);
     const { items } = accept(list(auditRecordSchema), answer);
     if (flags.output === 'json') writeJson({ items });
-    else if (items.length === 0) shell.stderr.write('There are no such records.\n');
+    else if (items.length === 0) shell.stderr.write('There are no matching records.\n');
     else shell.stdout.write(formatAuditRecords(items, cellContext(shell, 'table')));
   });
 

@@ -62,7 +62,7 @@ export function debugRoutes(api: Api, context: RouteContext): void {
     const namespace = namespaceOfTarget(instance);
     checkPermission(principal, 'instances.exec', { namespace, level: 0 });
     if (!isUpgrade(request.raw) || !context.serveDebug)
-      throw invalid('Upgrade', 'expected a request for a WebSocket');
+      throw invalid('Upgrade', 'expected a WebSocket request');
     superviseWebSocket(context, reply);
     const order = { instance, action, actor: principal.name };
     await context.serveDebug(request.raw, order, senderOf(context, request), principal);

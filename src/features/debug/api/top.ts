@@ -20,7 +20,7 @@ export function topRoute(api: Api, context: RouteContext): void {
     {
       schema: {
         operationId: 'getTop',
-        summary: 'Measures the CPU and the memory that nodes and instances use',
+        summary: 'Measures the CPU and memory usage of nodes and instances',
         tags: ['nodes'],
         querystring: z.object({ withinMs: z.optional(integerText(30_000)) }),
         response: { 200: topViewSchema },

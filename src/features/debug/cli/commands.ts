@@ -4,7 +4,7 @@ export const DEBUG_COMMANDS: readonly CommandEntry[] = [
   {
     name: 'top',
     group: 'Inspect:',
-    summary: 'show the CPU and memory that instances or nodes use',
+    summary: 'show CPU and memory usage of instances or nodes',
     load: () => import('./top.ts'),
   },
   {

@@ -26,10 +26,10 @@ export function register(program: Command, shell: Shell): void {
     .description(
       'Copies a file or a folder from or to an instance, with the permissions of its user. ' +
         'If the destination is a folder, the copy is placed in it. ' +
-        'A relative path in an instance begins at its working directory (docs/how-to/debugging.md).',
+        'A relative path in an instance starts from its working directory (docs/how-to/debugging.md).',
     )
     .argument('<source>', 'local path, or NAME:PATH in an instance or a service')
-    .argument('<destination>', 'the same; exactly one of the two is local');
+    .argument('<destination>', 'same format; exactly one of the two must be local');
   addExamples(
     command,
     'tendril cp web-3:/tmp/heap.json .',
@@ -50,7 +50,7 @@ export function register(program: Command, shell: Shell): void {
           to,
         ),
       );
-    throw new InvalidArgumentError('exactly one of the two paths has to be NAME:PATH');
+    throw new InvalidArgumentError('exactly one of the two paths must be NAME:PATH');
   });
 }
 
@@ -105,5 +105,5 @@ async function upload(
 }
 
 function skipped({ stderr }: Shell): (path: string, why: string) => void {
-  return (path, why) => void stderr.write(`warning: ${printable(path)} is not copied: ${why}\n`);
+  return (path, why) => void stderr.write(`warning: ${printable(path)} was not copied: ${why}\n`);
 }

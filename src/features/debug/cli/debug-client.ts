@@ -68,7 +68,7 @@ export class DebugClient {
       this.close();
     }
     if (this.#ended.aborted) throw new Exit('interrupted');
-    throw new CodedError('unreachable', `the connection to ${this.instance} broke`);
+    throw new CodedError('unreachable', `the connection to ${this.instance} was lost`);
   }
 
   /** Resolves at the end of the input, or of the session. Rejects if `input` does. */

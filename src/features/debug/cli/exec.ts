@@ -22,14 +22,14 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('exec')
     .description(
-      'Runs a command in an instance, with its user, environment and limits, and ends with the exit code of the command. ' +
-        'The command is killed when this program ends (docs/how-to/debugging.md).',
+      "Runs a command in an instance, with its user, environment and limits, and exits with the command's exit code. " +
+        'The command is killed when this program exits (docs/how-to/debugging.md).',
     )
     .usage('[options] <name> -- <command...>')
-    .argument('<name>', 'instance, or service: then one of its ready instances')
+    .argument('<name>', 'instance, or a service to use one of its ready instances')
     .argument('<command...>', 'the program and its arguments; no shell interprets them')
     .option('-i, --stdin', 'pass standard input to the command')
-    .option('-t, --tty', 'give the command a terminal');
+    .option('-t, --tty', 'allocate a terminal for the command');
   addExamples(
     command,
     'tendril exec web-3 -- ls -l',

@@ -35,7 +35,7 @@ export async function* pack(
       if (path !== '.') yield { ...entry, kind: 'folder' };
       for (const name of await readdir(source))
         yield* pack(guard, join(source, name), `${path}/${name}`, skipped);
-    } else skipped(source, 'it is no file, folder or link');
+    } else skipped(source, 'it is not a file, folder or link');
   } catch (error) {
     throw copyFailure(error, source);
   }
@@ -56,5 +56,5 @@ async function* contentOf(
     throw copyFailure(error, source);
   }
   if (file.bytesRead < bytes)
-    throw new CodedError('copy_failed', `${source} has shrunk during the copy`);
+    throw new CodedError('copy_failed', `${source} shrank during the copy`);
 }

@@ -50,10 +50,10 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('top')
     .description(
-      'Measures the CPU and the memory that instances or nodes use now, and lists the busiest first. ' +
+      'Shows the current CPU and memory usage of instances or nodes, busiest first. ' +
         'CPU is in cores, and 250m is a quarter of a core (docs/how-to/debugging.md).',
     )
-    .argument('[kind]', 'instances (default) or nodes; can be left out before a name')
+    .argument('[kind]', 'instances (default) or nodes; can be omitted before a name')
     .argument('[name]', 'only this instance, service, node or cluster')
     .option('-A, --all-namespaces', 'show the instances of all namespaces')
     .option(
@@ -91,7 +91,7 @@ export function register(program: Command, shell: Shell): void {
         if (uses.length === 0 && name !== undefined)
           throw new CodedError('not_found', `a running ${kind} for ${name}`);
         if (flags.output === 'json') shell.stdout.write(`${JSON.stringify(uses, null, 2)}\n`);
-        else if (uses.length === 0) shell.stderr.write(`You see no running ${kind}.\n`);
+        else if (uses.length === 0) shell.stderr.write(`There is no running ${kind} visible to you.\n`);
         else shell.stdout.write(formatTable(gridOf(columns, uses, cellContext(shell, 'table'))));
       };
       const nodes = top.nodes.filter((use) => isWanted(use.name));
@@ -136,6 +136,6 @@ async function showHistory(shell: Shell, command: Command, path: string): Promis
   );
   if (command.opts<TopFlags>().output === 'json') shell.stdout.write(`${JSON.stringify(view)}\n`);
   else if (view.series.cpuMilli.every((value) => value === null))
-    shell.stderr.write('There is no reading yet.\n');
+    shell.stderr.write('There are no metrics yet.\n');
   else shell.stdout.write(formatReadings(view));
 }

@@ -82,7 +82,7 @@ test.each(['a/folder/key', 'a/file'])(
     symlinkSync('../outside', at('copy/folder'));
     symlinkSync('../outside/key', at('copy/file'));
     await expect(receive(archiveOf({ a: null, [path]: 'evil' }))).rejects.toThrow(
-      /exists, and is no/,
+      /exists on this machine and is not a/,
     );
     expect(readFileSync(at('outside/key'), 'utf8')).toBe('secret');
   },

@@ -22,7 +22,7 @@ export async function targetOf(cwd: string, destination: string, name: string): 
   const path = await realpath(written).catch(() => written);
   if ((await stat(path).catch(() => null))?.isDirectory())
     return name === '..' ? path : join(path, name);
-  if (destination.endsWith('/')) throw new CodedError('copy_failed', `${destination} is no folder`);
+  if (destination.endsWith('/')) throw new CodedError('copy_failed', `${destination} is not a folder`);
   return path;
 }
 
@@ -43,8 +43,8 @@ export async function unpack(
       else if (entry.kind === 'file') await unpackFile(path, entry.content, entry.mode);
       else if (entry.kind === 'hardlink')
         await copyEarlierFile(await localPath(target, top, entry.target), path, entry.mode);
-      else if (isFirst) throw new CodedError('copy_failed', 'the source is no file or folder');
-      else skipped(entry.path, entry.kind === 'symlink' ? 'it is a link' : 'it is no file');
+      else if (isFirst) throw new CodedError('copy_failed', 'the source is not a file or folder');
+      else skipped(entry.path, entry.kind === 'symlink' ? 'it is a link' : 'it is not a file');
     } catch (error) {
       throw copyFailure(error, path);
     }
@@ -59,7 +59,7 @@ async function localPath(target: string, top: readonly string[], given: string):
   if (!isBelowTop || below.some((segment) => NO_NAME.test(segment)))
     throw new HintedError(
       'copy_failed',
-      `the archive names a path outside the copy: ${given}`,
+      `the archive contains a path outside the destination: ${given}`,
       [],
       'The instance or its node may be compromised. Nothing was written outside the destination.',
     );
@@ -74,7 +74,7 @@ async function localPath(target: string, top: readonly string[], given: string):
 async function checkKind(path: string, kind: 'file' | 'folder'): Promise<void> {
   const found = await lstat(path);
   if (!(kind === 'file' ? found.isFile() : found.isDirectory()))
-    throw new CodedError('copy_failed', `${path} on this machine exists, and is no ${kind}`);
+    throw new CodedError('copy_failed', `${path} exists on this machine and is not a ${kind}`);
 }
 
 async function exists(path: string): Promise<boolean> {

@@ -137,10 +137,10 @@ async function passUp(stream: Duplex, user: DebugSocket): Promise<void> {
 
 /** Without an error, the other end would notice it only after it has read all input. */
 function reset(stream: Duplex): void {
-  stream.destroy(new Error('the client has gone'));
+  stream.destroy(new Error('the client disconnected'));
 }
 
 function codedOf(error: unknown, child: string): CodedError {
   if (error instanceof CodedError) return error;
-  return new CodedError('unreachable', `the connection to ${child} broke`, [], error);
+  return new CodedError('unreachable', `the connection to ${child} was lost`, [], error);
 }

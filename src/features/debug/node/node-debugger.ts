@@ -130,7 +130,7 @@ export class NodeDebugger {
       }
       const isFolder = await archives.isFolder(path);
       if (!isFolder && path.endsWith('/'))
-        throw new CodedError('copy_failed', `${path} is no folder`);
+        throw new CodedError('copy_failed', `${path} is not a folder`);
       await session.send({ type: 'opened', name: isFolder ? action.name : posix.basename(path) });
       await archives.write(isFolder ? path : posix.dirname(path), session.input);
       return 0;
@@ -152,7 +152,7 @@ export class NodeDebugger {
     await session.send({ type: 'opened' });
     session.input.pipe(program);
     await session.writeOutput(program).catch((error: unknown) => {
-      throw new CodedError('unreachable', 'the program has reset the connection', [], error);
+      throw new CodedError('unreachable', 'the program reset the connection', [], error);
     });
     return 0;
   }

@@ -28,7 +28,7 @@ export function formationRoutes(
       onRequest,
       schema: {
         operationId: 'getFormation',
-        summary: 'Returns the cluster to which the asking node belongs',
+        summary: 'Returns the cluster that the calling node belongs to',
         tags,
         response: { 200: formationAnswerSchema },
       },
@@ -43,7 +43,7 @@ export function formationRoutes(
       onRequest,
       schema: {
         operationId: 'foundCluster',
-        summary: 'Adds the cluster that the asking node has founded',
+        summary: 'Adds the cluster that the calling node has founded',
         tags,
         body: foundRequestSchema,
         response: { 200: joinResponseSchema },
@@ -59,7 +59,7 @@ export function formationRoutes(
       onRequest,
       schema: {
         operationId: 'reportFormationProblem',
-        summary: 'Says why the asking node cannot join its cluster',
+        summary: 'Reports why the calling node cannot join its cluster',
         tags,
         body: formationProblemSchema,
         response: { 200: outcomeSchema },

@@ -10,9 +10,9 @@ const tags = ['topologies'];
 const DECISIONS = {
   promote: {
     type: 'promoteTopology',
-    summary: 'Replaces the old clusters by those of the changed topology',
+    summary: 'Replaces the old clusters with the clusters of the changed topology',
   },
-  revert: { type: 'revertTopology', summary: 'Ends the new clusters, and keeps the old ones' },
+  revert: { type: 'revertTopology', summary: 'Dissolves the new clusters and keeps the old ones' },
   orphan: { type: 'orphanTopology', summary: 'Deletes a topology, and keeps its clusters' },
 } as const;
 
@@ -36,7 +36,7 @@ export function operationRoutes(api: Api): void {
     {
       schema: {
         ...{ operationId: 'dissolveTopology', tags },
-        summary: 'Deletes a topology with its clusters, also if their work has no other place',
+        summary: 'Deletes a topology and its clusters, even if their workloads cannot move elsewhere',
         params: nameParamsSchema,
         body: dissolveBodySchema,
         response: { 200: outcomeSchema },

@@ -24,7 +24,7 @@ export function poolRoutes(api: Api, context: RouteContext): void {
         operationId: 'searchPool',
         summary: 'Lists the free nodes that match a selector',
         description:
-          'With recursive=true, those of all clusters below are included. With `near`, the nearest come first.',
+          'With recursive=true, the free nodes of all clusters below are included. With `near`, the nearest come first.',
         tags: ['nodes'],
         querystring: poolQuerySchema,
         response: { 200: poolAnswerSchema },

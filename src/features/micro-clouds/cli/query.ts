@@ -22,9 +22,9 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('query')
     .description(
-      'Lists the free nodes of the orchestrator, of which clusters can be formed (docs/how-to/micro-clouds.md).\n\n' +
+      'Lists the free nodes of the orchestrator, from which clusters can be formed (docs/how-to/micro-clouds.md).\n\n' +
         'Each node has the labels os, arch, cores, memory, disk and gpu besides its own. ' +
-        'Amounts compare as amounts.',
+        'Quantities are compared numerically.',
     )
     .option(
       '-l, --selector <labels>',

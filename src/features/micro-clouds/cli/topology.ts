@@ -6,14 +6,14 @@ import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/option
 import type { Shell } from '../../../cli/shell.ts';
 
 const VERBS = {
-  promote: 'Replaces the old clusters by those of the new topology, of which some run beside them.',
-  revert: 'Ends the new clusters that run beside the old ones. The old topology stays.',
+  promote: 'Promotes the canaries: replaces the old clusters with the clusters of the new topology.',
+  revert: 'Dissolves the canary clusters and keeps the old topology.',
 } as const;
 
 export function register(program: Command, shell: Shell): void {
   const group = program
     .command('topology')
-    .description('Decides about a changed topology with the strategy `canary`.');
+    .description('Promotes or reverts a topology change that uses the `canary` strategy.');
   for (const verb of ['promote', 'revert'] as const) {
     const command = group
       .command(verb)

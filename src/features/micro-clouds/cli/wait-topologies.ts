@@ -66,7 +66,7 @@ function statusOf(open: ReadonlyMap<string, TopologyView | null>): WaitStatus {
 }
 
 function outline(name: string, view: TopologyView | null): string {
-  if (!view) return `${name} has not begun`;
+  if (!view) return `${name} has not started`;
   const ready = view.clusters.filter(({ state }) => state === 'ready').length;
   return `${name} ${ready}/${view.clusters.length} clusters ready`;
 }

@@ -52,7 +52,7 @@ function readRoutes(api: Api, { clock }: RouteContext): void {
       schema: {
         operationId: 'getRun',
         summary: 'Returns a run of a task',
-        description: 'With waitMs, the answer comes when the run has ended, or after this time.',
+        description: 'With waitMs, the response is sent when the run finishes or this time has passed.',
         tags,
         params: runParamsSchema,
         querystring: runQuerySchema,
@@ -79,9 +79,9 @@ function writeRoutes(api: Api): void {
     {
       schema: {
         operationId: 'submitRuns',
-        summary: 'Runs tasks, all or none of them',
+        summary: 'Submits task runs atomically',
         description:
-          'The client chooses the ids. A run that exists already is not submitted again.',
+          'The client chooses the ids. A run that already exists is not submitted again.',
         tags,
         body: submitRunsBodySchema,
         response: { 200: outcomeSchema },
@@ -96,7 +96,7 @@ function writeRoutes(api: Api): void {
     {
       schema: {
         operationId: 'cancelRun',
-        summary: 'Ends a run, and stops its processes',
+        summary: 'Cancels a run and stops its processes',
         tags,
         params: runParamsSchema,
         response: { 200: outcomeSchema },

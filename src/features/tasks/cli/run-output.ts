@@ -69,8 +69,8 @@ export async function streamPart(
   const output = followLogs(client, id, {
     // While it runs, its cluster knows the node.
     node: state === 'RUNNING' ? undefined : node,
-    lost: () => warn('the connection broke; retrying'),
-    missing: () => warn('some output is missing here: the node has deleted it'),
+    lost: () => warn('connection lost; retrying'),
+    missing: () => warn('some output is missing here because the node deleted it'),
   });
   let hasOutput = false;
   for await (const bytes of output) {
@@ -101,7 +101,7 @@ export function endAs(shell: Shell, { parts }: RunView): void {
   const [first] = failed;
   if (!first) return;
   if (parts.length > 1)
-    shell.stderr.write(`error: ${failed.length} of ${parts.length} parts have not succeeded\n`);
+    shell.stderr.write(`error: ${failed.length} of ${parts.length} parts did not succeed\n`);
   else if (!first.exitCode || first.state !== 'FAILED')
     shell.stderr.write(`error: ${first.state}${textOf(first)}\n`);
   throw new Exit(codeOf(first));

@@ -28,21 +28,21 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('run')
     .description(
-      'Runs a command on a node, shows its output, and ends with its exit code. Ctrl-C ends the command, too. A local .wasm or .mjs file runs as a module, for which the node needs nothing installed.',
+      'Runs a command on a node, shows its output, and exits with its exit code. Ctrl-C also stops the command. A local .wasm or .mjs file runs as a module and needs nothing installed on the node.',
     )
     .argument('<command...>', 'program and arguments, after --')
     .option('--on <labels>', 'only on nodes with these labels, for example arch=arm64', labels)
     .option(
       '--parallel <n>',
-      'run it so many times, per-node (on each of these nodes) or per-cluster',
+      'run it this many times, or per-node (once on each matching node) or per-cluster',
       parallel,
     )
-    .option('--rolling <n>', 'so many at the same time, and no other after a failure', wholeNumber)
+    .option('--rolling <n>', 'run this many at a time, and start no more after a failure', wholeNumber)
     .option('-e, --env <name=value>', 'environment variable; can be repeated', setOption)
-    .option('--timeout <duration>', 'end the command after this time', durationOption)
+    .option('--timeout <duration>', 'stop the command after this time', durationOption)
     .option(
       '--with <path>',
-      'send this file or folder along; can be repeated. Relative paths in the command are sent anyway',
+      'upload this file or folder; can be repeated. Relative paths in the command are uploaded automatically',
       (path: string, before: readonly string[] = []) => [...before, path],
     )
     .option('-d, --detach', 'print the id of the run, and do not wait');
@@ -110,6 +110,6 @@ async function cancel(shell: Shell, called: Command, id: string): Promise<void> 
   const interrupted = new AbortController().signal;
   await withClient({ ...shell, interrupted }, called, (client) => client.runs.cancel(id)).catch(
     (error: Error) =>
-      void shell.stderr.write(`warning: ${id} may run on: ${printable(error.message)}\n`),
+      void shell.stderr.write(`warning: ${id} may still be running: ${printable(error.message)}\n`),
   );
 }

@@ -24,7 +24,7 @@ const WAIT_MS = 20_000;
 export function register(program: Command, shell: Shell): void {
   const group = program
     .command('task')
-    .description('Runs declared tasks, and shows and ends runs.');
+    .description('Runs declared tasks, and lists and cancels runs.');
   registerSubmit(group, shell);
   registerGet(group, shell);
   registerWait(group, shell);
@@ -38,7 +38,7 @@ function registerSubmit(group: Command, shell: Shell): void {
     .description('Starts a run of a declared task, and prints its id.')
     .argument('<task>', 'name of the task')
     .option('-p, --parameter <name=value>', 'parameter of the task; can be repeated', setOption)
-    .option('-f, --follow', 'show the output, and end with its exit code');
+    .option('-f, --follow', "show the output, and exit with the run's exit code");
   addExamples(submit, 'tendril task submit backup -p DAY=monday -f').action(
     async (written: string, flags: SubmitFlags, called: Command) => {
       await withClient(shell, called, async (client) => {
@@ -57,7 +57,7 @@ async function followRun(client: ApiClient, shell: Shell, id: string): Promise<v
     endAs(shell, await showRun(client, shell, id));
   } catch (error) {
     if (shell.interrupted.aborted)
-      shell.stderr.write(`${id} runs on. To end it: tendril task cancel ${id}\n`);
+      shell.stderr.write(`${id} is still running. To cancel it: tendril task cancel ${id}\n`);
     throw error;
   }
 }
@@ -81,7 +81,7 @@ function registerGet(group: Command, shell: Shell): void {
 function registerWait(group: Command, shell: Shell): void {
   const wait = group
     .command('wait')
-    .description('Waits until all these runs have ended. Fails if one of them has not succeeded.')
+    .description('Waits for the given runs to finish. Fails if any of them did not succeed.')
     .argument('<runs...>', 'ids of runs');
   addExamples(wait, 'tendril task wait backup-k3x9q1 && echo done').action(
     (runs: string[], _flags: unknown, called: Command) =>
@@ -96,7 +96,7 @@ async function waitForRuns(
 ): Promise<void> {
   const ended: RunView[] = [];
   const progress = showProgress(shell.stderr, () => {
-    const summary = `${ended.length} of ${runs.length} runs have ended`;
+    const summary = `${ended.length} of ${runs.length} runs have finished`;
     return { outline: summary, summary, obstacles: [] };
   });
   try {
@@ -117,7 +117,7 @@ async function waitForRuns(
 function registerCancel(group: Command, shell: Shell): void {
   const cancel = group
     .command('cancel')
-    .description('Ends runs, and stops their processes.')
+    .description('Cancels runs and stops their processes.')
     .argument('<runs...>', 'ids of runs');
   addExamples(cancel, 'tendril task cancel backup-k3x9q1').action(
     (runs: string[], _flags: unknown, called: Command) =>
@@ -125,7 +125,7 @@ function registerCancel(group: Command, shell: Shell): void {
         for (const written of runs) {
           const id = fullNameIn(client, 'run', written);
           const { effect } = await client.runs.cancel(id);
-          shell.stdout.write(`${id} ${effect === 'changed' ? 'cancelled' : 'has ended already'}\n`);
+          shell.stdout.write(`${id} ${effect === 'changed' ? 'cancelled' : 'has already finished'}\n`);
         }
       }),
   );

@@ -35,7 +35,7 @@ export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRo
     {
       schema: {
         operationId: 'expectRestart',
-        summary: `Keeps the instances of a node or a cluster in place for ${limits.restartLeaseMs / 1000} s, even if it is silent`,
+        summary: `Keeps the instances of a node or a cluster in place for ${limits.restartLeaseMs / 1000} s, even if it is offline`,
         tags,
         params: nameParamsSchema,
         response: { 200: emptySchema },
@@ -55,7 +55,7 @@ export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRo
       onRequest: async (request) => checkVoter(replicas, authenticatedPeer(request, replicas)),
       schema: {
         operationId: 'upgradeReplica',
-        summary: 'Takes one step of an upgrade from a voter',
+        summary: 'Accepts one step of an upgrade from a voter',
         ...exchange,
       },
       config: {
@@ -71,5 +71,5 @@ export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRo
 function checkVoter(group: ReplicaGroup, peer: ReplicaPeer): void {
   group.checkMember(peer);
   if (group.view().replicas.find(({ id }) => id === peer.id)?.role !== 'voter')
-    throw new CodedError('forbidden', `${peer.name} is no voter`);
+    throw new CodedError('forbidden', `${peer.name} is not a voter`);
 }

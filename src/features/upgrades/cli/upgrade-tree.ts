@@ -87,15 +87,15 @@ export class TreeUpgrade {
     const counts = {
       upgraded,
       unchanged,
-      'passed over': passedOver,
+      'skipped': passedOver,
       failed,
       'not tried': notTried,
     };
     const parts = Object.entries(counts).flatMap(([what, n]) => (n > 0 ? `${n} ${what}` : []));
     this.#shell.stdout.write(`${parts.join(', ')}\n`);
     if (failed + passedOver === 0) return;
-    const cause = failed > 0 ? 'the upgrade has stopped' : 'some nodes were passed over';
-    this.#shell.stderr.write(`error: ${cause}\n  hint: remove the cause, then run it again\n`);
+    const cause = failed > 0 ? 'the upgrade has stopped' : 'some nodes were skipped';
+    this.#shell.stderr.write(`error: ${cause}\n  hint: fix the cause, then run the upgrade again\n`);
     throw new Exit('failed');
   }
 }
@@ -113,9 +113,9 @@ function describe(outcome: UpgradeOutcome, version: string): string {
     case 'upgraded':
       return `upgraded ${outcome.from && `from ${outcome.from} `}to ${version}`;
     case 'unchanged':
-      return `has ${version} already`;
+      return `already has ${version}`;
     case 'passedOver':
-      return `passed over: ${outcome.reason}`;
+      return `skipped: ${outcome.reason}`;
     case 'failed':
       return `failed: ${outcome.reason}`;
     default:

@@ -22,13 +22,13 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('upgrade')
     .description(
-      'Brings a version of tendril to all nodes below the orchestrator, and to its replicas last. ' +
-        'Instances keep running. A node returns to its old version if the new one does not ' +
+      'Rolls out a version of tendril to all nodes below the orchestrator, and to its replicas last. ' +
+        'Instances keep running. A node rolls back to its old version if the new one does not ' +
         `report back within ${limits.upgradeTrialMs / 60_000} minutes, and the upgrade stops ` +
         'there. Run it again to continue.',
     )
     .requiredOption('-f, --file <package>', 'the .tgz file that `npm run package` builds')
-    .option('--max-parallel <number>', 'nodes that are upgraded at once', parallelOption, 1);
+    .option('--max-parallel <number>', 'number of nodes to upgrade at a time', parallelOption, 1);
   addExamples(
     command,
     'tendril upgrade --file tendril-0.2.0-linux-x64.tgz --cluster garching',

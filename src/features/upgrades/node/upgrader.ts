@@ -56,7 +56,7 @@ export class Upgrader {
     this.#state =
       failure === undefined
         ? { phase: previous === undefined ? 'idle' : 'trial' }
-        : { phase: 'failed', problem: `${failure}, so the node has returned to ${init.version}` };
+        : { phase: 'failed', problem: `${failure}, so the node rolled back to ${init.version}` };
   }
 
   /** Throws `conflict` if another upgrade is under way. */
@@ -98,7 +98,7 @@ export class Upgrader {
     if (order.version === this.#init.version) return;
     if ('sha256' in this.#state && this.#state.sha256 === sha256) return;
     if (phase === 'preparing' || phase === 'restarting' || phase === 'trial')
-      throw new CodedError('conflict', 'another upgrade of this node is under way');
+      throw new CodedError('conflict', 'another upgrade of this node is in progress');
     const progress = { phase: 'preparing' as const, sha256, receivedBytes: 0 };
     this.#state = progress;
     this.#install(order, fetch, progress).then(
@@ -151,7 +151,7 @@ export class Upgrader {
     if (state.sha256 !== sha256)
       throw new CodedError('conflict', 'another upgrade has prepared its package on this node');
     this.#state = { phase: 'restarting' };
-    logger.info({ version }, 'starts a new version on trial');
+    logger.info({ version }, 'starting a new version on trial');
     clock.startTimer(ANSWER_MS, () => restart(state.replace));
   }
 
@@ -179,6 +179,6 @@ async function download(
   }
   const packed = Buffer.concat(chunks);
   if (createHash('sha256').update(packed).digest('hex') !== file.sha256)
-    throw new CodedError('artifact_damaged', 'the package has another hash');
+    throw new CodedError('artifact_damaged', "the package's hash does not match");
   return packed;
 }

@@ -18,7 +18,7 @@ export function prometheusRoutes(api: Api, context: RouteContext): void {
       schema: {
         operationId: 'listPrometheusTargets',
         summary: `Lists the instances with a port \`${METRICS_PORT}\`, for \`http_sd_configs\` of Prometheus`,
-        description: 'Prometheus reads them through this API, so nodes behind NAT are no problem.',
+        description: 'Prometheus scrapes them through this API, which also works for nodes behind NAT.',
         tags,
         response: { 200: prometheusTargetsSchema },
       },
@@ -43,7 +43,7 @@ export function prometheusRoutes(api: Api, context: RouteContext): void {
     {
       schema: {
         operationId: 'getInstanceMetrics',
-        summary: `Returns what an instance answers at \`/metrics\` of its port \`${METRICS_PORT}\``,
+        summary: `Returns an instance's response from \`/metrics\` on its port \`${METRICS_PORT}\``,
         tags,
         params: instanceParamsSchema,
         produces: ['text/plain'],

@@ -23,7 +23,7 @@ export function register(program: Command, shell: Shell): void {
     .command('migrate')
     .description(
       'Moves an instance: a new instance starts on the target, then the old one stops. ' +
-        'The old one stays if there is no place for the new one within 2 minutes, or if the new ' +
+        'The old one keeps running if the new one cannot be placed within 2 minutes, or if the new ' +
         'one is not ready within update.deadline.\n\n' +
         'To cancel a migration, migrate the instance to the node where it runs now.',
     )
@@ -38,7 +38,7 @@ export function register(program: Command, shell: Shell): void {
       '--live',
       'move a running virtual machine with its memory and disk, and wait until it has arrived',
     );
-  addWaitOptions(command, 'the new instance runs');
+  addWaitOptions(command, 'the new instance is running');
   addExamples(
     command,
     'tendril migrate web-3 --to n2',
@@ -69,7 +69,7 @@ async function migrateLive(client: ApiClient, shell: Shell, id: string, place: M
   const { id: successor, migration, node } = await followMigration(client, shell, id);
   const pause =
     migration?.pauseMs === undefined ? '' : `; it was paused for ${migration.pauseMs} ms`;
-  shell.stdout.write(`instance/${id} runs on as ${successor} on ${node}${pause}\n`);
+  shell.stdout.write(`instance/${id} is now running as ${successor} on ${node}${pause}\n`);
 }
 
 /** `path`: of the node, such as `garching/n2`. */

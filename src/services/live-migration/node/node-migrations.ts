@@ -89,7 +89,7 @@ export class NodeMigrations {
       try {
         const machine = await openMachine(instance);
         if (machine === null && role === 'source') return report({ id, phase: 'left' });
-        if (machine === null) throw new CodedError('instance_ended', `${instance} has ended`);
+        if (machine === null) throw new CodedError('instance_ended', `${instance} has exited`);
         const components = {
           ...{ clock, machine, report },
           endMachine: () => endMachine(instance),

@@ -12,8 +12,8 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('history')
     .description(
-      'Lists the last versions of a service, oldest first: what changed, and whether it worked. ' +
-        'To return to one of them: tendril rollback SERVICE --to VERSION.',
+      'Lists recent versions of a service, oldest first: what changed, and whether it succeeded. ' +
+        'To roll back to one of them: tendril rollback SERVICE --to VERSION.',
     )
     .argument('<service>', 'name of the service');
   addOutputOption(command, ['table', 'wide', 'json']);
@@ -24,7 +24,7 @@ export function register(program: Command, shell: Shell): void {
       );
       if (output === 'json')
         shell.stdout.write(`${JSON.stringify({ items: versions }, null, 2)}\n`);
-      else if (versions.length === 0) shell.stderr.write('No version of it is stored.\n');
+      else if (versions.length === 0) shell.stderr.write('No versions are stored.\n');
       else
         shell.stdout.write(
           formatTable(gridOf(versionColumns, versions, cellContext(shell, output))),

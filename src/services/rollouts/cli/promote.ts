@@ -8,8 +8,8 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('promote')
     .description(
-      'Continues an update that waits after its first new instance (`update.strategy: canary`). ' +
-        'To end the update instead: tendril rollback SERVICE.',
+      'Continues a rollout that is paused after its canary instance (`update.strategy: canary`). ' +
+        'To abort the rollout instead: tendril rollback SERVICE.',
     )
     .argument('<service>', 'name of the service');
   addWaitOptions(command, 'all instances have the new version');

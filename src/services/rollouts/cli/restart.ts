@@ -8,8 +8,8 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('restart')
     .description(
-      'Replaces all instances of a service by new ones, one after the other, as in an update. ' +
-        'If a new instance does not become ready, the others stay.',
+      'Replaces all instances of a service one at a time, as in a rolling update. ' +
+        'If a new instance does not become ready, the remaining old ones keep running.',
     )
     .argument('<service>', 'name of the service');
   addWaitOptions(command, 'all instances are new');

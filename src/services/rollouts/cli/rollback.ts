@@ -19,8 +19,8 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('rollback')
     .description(
-      'Returns a service to an earlier version, or ends an update that is under way. ' +
-        'Instances that run that version already stay.',
+      'Rolls a service back to an earlier version, or aborts a rollout in progress. ' +
+        'Instances that already run that version are not replaced.',
     )
     .argument('<service>', 'name of the service')
     .option(

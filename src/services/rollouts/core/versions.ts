@@ -148,7 +148,7 @@ export function applyVerdict(
   if (!target) return;
   version.outcome = 'failed';
   version.reason = decision.reason;
-  const said = `version ${version.generation} has failed: ${decision.reason}`;
+  const said = `version ${version.generation} failed: ${decision.reason}`;
   changes.event(
     `service/${service.key}`,
     `${said}; returns to version ${target.generation}`,

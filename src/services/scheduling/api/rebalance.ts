@@ -16,7 +16,7 @@ export function rebalanceRoute(api: Api): void {
       schema: {
         operationId: 'rebalance',
         summary: 'Migrates instances to the nodes and clusters that placement prefers now',
-        description: 'Answers when the migrations have begun. With dryRun=true nothing moves.',
+        description: 'Responds when the migrations have started. With dryRun=true nothing moves.',
         tags: ['instances'],
         querystring: applyQuerySchema,
         body: rebalanceRequestSchema,

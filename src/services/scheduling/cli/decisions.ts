@@ -80,7 +80,7 @@ export function register(program: Command, shell: Shell): void {
 function addSourceOption(command: Command): Command {
   return command.option(
     '--data-dir <dir>',
-    'read this data directory, or a copy of one; no tendril may be using it',
+    'read this data directory, or a copy of one; it must not be in use',
   );
 }
 

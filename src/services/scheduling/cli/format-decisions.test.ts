@@ -94,7 +94,7 @@ it('shows the candidates and the reason', async () => {
       'n1          0.750   25%            1.5        1Gi',
       'n2          0.500   50%            1          512Mi',
       '3 more were suitable.',
-      'Rejected: 2 with too few free resources, 1 cordoned.',
+      'Rejected: 2 with insufficient free resources, 1 cordoned.',
       '',
     ].join('\n'),
   );

@@ -55,7 +55,7 @@ export function register(program: Command, shell: Shell): void {
     .option('--dry-run', 'show the plan, and move nothing')
     .option('--max-moves <number>', 'move at most this many instances', budget, DEFAULT_MAX_MOVES);
   addOutputOption(command, ['table', 'json']);
-  addWaitOptions(command, 'the new instances run');
+  addWaitOptions(command, 'the new instances are running');
   addExamples(
     command,
     'tendril rebalance --dry-run',

@@ -20,7 +20,7 @@ export function resolveRoute(api: Api): void {
     {
       schema: {
         operationId: 'resolveService',
-        summary: 'Returns the instance that DNS gives to a user with this address',
+        summary: 'Returns the instance that DNS resolves to for a user with this address',
         tags,
         params: nameParamsSchema,
         querystring: resolveQuerySchema,
@@ -47,7 +47,7 @@ export function directoryRoutes(api: Api, group: ReplicaGroup): void {
       onRequest,
       schema: {
         operationId: 'getServiceDirectory',
-        summary: 'Returns all that a replica needs to answer DNS questions about a service',
+        summary: 'Returns the data that a replica needs to answer DNS queries for a service',
         tags,
         params: nameParamsSchema,
         response: { 200: serviceDirectorySchema },
@@ -67,7 +67,7 @@ export function directoryRoutes(api: Api, group: ReplicaGroup): void {
       onRequest,
       schema: {
         operationId: 'wakeService',
-        summary: 'Starts the first instance of a service that has ended for lack of users',
+        summary: 'Starts the first instance of a service that has scaled to zero',
         tags,
         params: nameParamsSchema,
         body: wakeServiceBodySchema,

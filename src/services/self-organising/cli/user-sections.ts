@@ -11,12 +11,12 @@ const MOVES_SHOWN = 10;
 export function userSections(view: ServiceUsersView): (readonly [title: string, text: string])[] {
   const { grid, groups, instances, moves, siblings } = view;
   return [
-    ['Use of its machines', instances.length === 0 ? 'none yet\n' : formatUse(instances)],
+    ['Machine utilisation', instances.length === 0 ? 'none yet\n' : formatUse(instances)],
     ['Where it runs', instances.length === 0 ? 'nowhere now\n' : formatGrid(grid)],
     ...(siblings && siblings.cells.length > 0
       ? [['At other sites', formatGrid(siblings)] as const]
       : []),
-    ['Users with long round trips', groups.length === 0 ? 'none\n' : formatGroups(groups)],
+    ['Users with high latency', groups.length === 0 ? 'none\n' : formatGroups(groups)],
     [
       moves.length > MOVES_SHOWN ? `Moved users (last ${MOVES_SHOWN})` : 'Moved users',
       moves.length === 0 ? 'none\n' : formatMoves(moves.slice(-MOVES_SHOWN)),

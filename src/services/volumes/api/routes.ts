@@ -18,7 +18,7 @@ export function volumeRoutes(api: Api): void {
     {
       schema: {
         operationId: 'listVolumes',
-        summary: 'Lists the volumes of all services, also of deleted ones',
+        summary: 'Lists the volumes of all services, including deleted services',
         tags,
         response: { 200: volumeListSchema },
       },
@@ -32,7 +32,7 @@ export function volumeRoutes(api: Api): void {
     {
       schema: {
         operationId: 'acceptVolumeLoss',
-        summary: 'Gives up the data of a missing volume, so that its service starts without it',
+        summary: 'Accepts the loss of a missing volume, so that its service starts without the data',
         tags,
         params: volumeParamsSchema,
         body: acceptLossBodySchema,

@@ -14,8 +14,8 @@ export function register(program: Command, shell: Shell): void {
   const command = group
     .command('accept-loss')
     .description(
-      'Gives up the data of a missing volume. Its service then starts with what is in the folder of the volume, or with an empty one. No file is deleted.\n\n' +
-        'A node or site that is offline follows when it connects.',
+      "Accepts the loss of a missing volume. Its service then starts with whatever is in the volume's folder, or with an empty volume. No files are deleted.\n\n" +
+        'An offline node or site applies this when it reconnects.',
     )
     .argument('<volume>', 'name of the volume, as `tendril get volumes` shows it')
     .option('--on <name>', 'the node or site, if the volume is missing on several');
@@ -26,7 +26,7 @@ export function register(program: Command, shell: Shell): void {
   ).action((volume: string, { on }: { readonly on?: string }, called: Command) =>
     withClient(shell, called, async (client) => {
       const { name } = await client.acceptVolumeLoss(fullNameIn(client, 'volume', volume), on);
-      shell.stdout.write(`volume/${name} given up: its service starts without that data\n`);
+      shell.stdout.write(`volume/${name} loss accepted: its service starts without that data\n`);
     }),
   );
 }

@@ -60,7 +60,7 @@ export function UserMap({ users, instances }: UserMapProps) {
     <WorldMap label="Map of instances and users" {...{ marks, include, overlay }}>
       <span class="key cell">Capacity grid</span>
       {elsewhere.length > 0 && <span class="key elsewhere">At other sites</span>}
-      <span class="key group">Users with long round trips</span>
+      <span class="key group">Users with high latency</span>
       <span class="key migration">Migration</span>
     </WorldMap>
   );

@@ -83,7 +83,7 @@ export function ServiceUsers({ service, instances }: ServiceUsersProps) {
         <UserMap {...{ users, instances }} />
       </Section>
       <div class="stack">
-        <Section title="Use of its machines">
+        <Section title="Machine utilisation">
           <Table
             label="machines"
             rows={users.instances}

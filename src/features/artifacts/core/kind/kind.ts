@@ -19,7 +19,7 @@ export const artifactKind: ResourceKind<ArtifactSpec, ArtifactView> = {
   short: [],
   permissions: { read: 'objects.read', write: 'objects.write' },
   isNamespaced: true,
-  summary: 'files and folders, such as programs and models, that services find on their nodes',
+  summary: 'files and folders, such as programs and models, that are delivered to services',
   schema: artifactSchema,
   viewSchema: artifactViewSchema,
   columns: artifactColumns,

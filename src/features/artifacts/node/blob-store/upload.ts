@@ -38,7 +38,7 @@ async function* withinFreeSpace(
     if (uncheckedBytes >= CHECKED_BYTES) {
       uncheckedBytes = 0;
       if (freeBytesOf(await statfs(directory)) < limits.diskReserveBytes)
-        throw new CodedError('disk_full', 'an object that a program has sent does not fit');
+        throw new CodedError('disk_full', 'not enough space for an object that a program uploaded');
     }
     yield chunk;
   }

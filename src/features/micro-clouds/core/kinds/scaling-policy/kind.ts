@@ -22,7 +22,7 @@ export const scalingPolicyKind: ResourceKind<ScalingPolicySpec, ScalingPolicyVie
   short: ['scaling'],
   permissions: { read: 'topologies.read', write: 'topologies.write' },
   isNamespaced: true,
-  summary: 'clusters that get more or fewer free nodes as their load demands',
+  summary: "automatic scaling of a cluster's node count with its load",
   schema: scalingPolicySchema,
   viewSchema: scalingPolicyViewSchema,
   columns: scalingPolicyColumns,

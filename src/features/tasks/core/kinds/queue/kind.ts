@@ -14,7 +14,7 @@ export const queueKind: ResourceKind<QueueSpec, QueueView> = {
   short: [],
   permissions: { read: 'tasks.read', write: 'tasks.write' },
   isNamespaced: true,
-  summary: 'queues in which tasks wait, each with an order of its own',
+  summary: 'queues for waiting tasks, each with its own ordering',
   schema: queueSchema,
   viewSchema: queueViewSchema,
   columns: queueColumns,

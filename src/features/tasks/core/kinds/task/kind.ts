@@ -21,7 +21,7 @@ export const taskKind: ResourceKind<DeclaredTask, TaskView> = {
   short: [],
   permissions: { read: 'tasks.read', write: 'tasks.write' },
   isNamespaced: true,
-  summary: 'programs that run to their end: on request, at certain times, or after others',
+  summary: 'programs that run to completion: on request, on a schedule, or after other tasks',
   schema: taskSchema,
   viewSchema: taskViewSchema,
   columns: taskColumns,
