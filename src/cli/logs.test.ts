@@ -46,7 +46,7 @@ test('logs SERVICE -f includes the instances of an update, and ends when the ser
     },
   });
   expect(stdout).toBe('web-1 | one\nweb-2 | two\nweb-1 | last words\nweb-2 | three\n');
-  expect(stderr).toBe('web-2 has started.\nweb is deleted.\n');
+  expect(stderr).toBe('web-2 has started.\nweb was deleted.\n');
   expect(code).toBe(0);
 });
 

@@ -197,7 +197,7 @@ test('logs come up through three levels, are followed while they grow, and end w
   expect(tail.stdout.trimEnd().split('\n')).toHaveLength(4);
   expect(followed.said.stdout).toContain('error 1\n');
   await site.remove('root', 'talker');
-  expect([await followed.ended, followed.said.stderr]).toEqual([0, 'talker is deleted.\n']);
+  expect([await followed.ended, followed.said.stderr]).toEqual([0, 'talker was deleted.\n']);
   const numbers = [...followed.said.stdout.matchAll(/^talker-\d+ \| line (\d+) of talker$/gm)].map(
     ([, number]) => Number(number),
   );

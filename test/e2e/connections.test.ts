@@ -127,7 +127,7 @@ test('a node with connections ends when it is stopped, and serves them after its
   expect(await site.node('milan-1').stop()).toBe(0);
   await site.until('nothing answers', says('failed'), 20_000);
   const describe = () => site.cli('--context', 'root', 'describe', 'service', 'till');
-  const saysWhy = async () => /till-\d+ does not reach stock: \w/.test((await describe()).stdout);
+  const saysWhy = async () => /till-\d+ cannot reach stock: \w/.test((await describe()).stdout);
   await site.until('the failure is described', saysWhy, 20_000);
   await site.node('milan-1').start();
   await site.until('milan-1 answers again', says(' milan-1'), 10_000);

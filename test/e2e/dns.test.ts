@@ -128,7 +128,7 @@ test('resolve says why a service has no instance for users', async () => {
   const spec = { command: ['false'], ports: [{ hostPort: await freePort() }] };
   const selfOrganising = { min: 0, max: 1 };
   await site.apply(leader, 'broken', { ...spec, replicas: 0, selfOrganising });
-  expect(await told()).toContain('with a port (has no users; the next DNS question starts');
+  expect(await told()).toContain('with a port (has no users; the next DNS query starts');
   await site.apply(leader, 'broken', { ...spec, replicas: 1 });
   const hasFailed = async () => (await told()).includes('with a port (exited with code 1');
   await site.until('the reason is the failure', hasFailed, 20_000);

@@ -67,7 +67,7 @@ describe('tendril run', () => {
       10_000,
     );
     const { parts } = await deployment.api('root').runs.get(submitted.id);
-    expect(parts[0]?.reason).toContain('no node is connected that has site=nowhere');
+    expect(parts[0]?.reason).toContain('no connected node has site=nowhere');
     await tendril('task', 'cancel', submitted.id);
     expect(await waiting).toMatchObject({ exitCode: 130 });
   });

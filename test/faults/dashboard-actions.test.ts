@@ -55,7 +55,7 @@ test('applies a file, explains a missing instance, scales, and shows logs and a 
   const why = page.locator('.notice', { hasText: '1 instance is not placed' });
   await why
     .getByRole('listitem')
-    .getByText('root has no room: the instance needs 1.5 cores, 0.5 free')
+    .getByText('root has no capacity: the instance needs 1.5 cores, 0.5 free')
     .waitFor();
   expect(await why.textContent()).toContain('Lower resources in the manifest');
 
@@ -73,5 +73,5 @@ test('applies a file, explains a missing instance, scales, and shows logs and a 
   await dialog.getByText('answer-42').waitFor();
   await logs.getByText('answer-42').waitFor();
   await page.keyboard.type('exit 3\n');
-  await dialog.getByText('The shell has ended with code 3').waitFor();
+  await dialog.getByText('The shell exited with code 3').waitFor();
 });

@@ -190,7 +190,7 @@ describe('on one node', () => {
     });
     const heldBack = async () =>
       (await site.api('root').instances('deadly')).find(({ reason }) =>
-        /tendril ended .* while starting this/.test(reason),
+        /tendril crashed .* while starting this/.test(reason),
       );
     for (let lives = 0; lives < 10 && !(await heldBack()); lives++) {
       const { length } = await readFile(starts);

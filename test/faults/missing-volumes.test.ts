@@ -79,7 +79,7 @@ test('a site starts no database without its volume, until it is back or given up
     await rootShows('missing');
     await waits('root');
     const accepted = await deployment.cli('--context', 'root', 'volume', 'accept-loss', 'db/data');
-    expect(accepted.stdout).toContain('volume/db/data given up');
+    expect(accepted.stdout).toContain('volume/db/data loss accepted');
     await started(1);
     const second = await rootShows(undefined);
     expect(second).not.toBe(first);

@@ -69,7 +69,7 @@ test('without a majority instances keep running; after recovery by hand the grou
   expect(replicas.map(({ name, leads }) => [name, leads])).toEqual([[LAST, true]]);
   const events = (await site.cli('--context', LAST, 'events')).stdout;
   expect(events).toMatch(
-    /warning +orchestrator +recovered by hand: n2 goes on alone, without .*n3/,
+    /warning +orchestrator +recovered manually: n2 continues alone, without .*n3/,
   );
   for (const [service, generation] of acknowledged)
     expect((await group.replica(LAST).service(service)).generation).toBe(generation);

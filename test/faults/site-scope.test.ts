@@ -74,7 +74,7 @@ test('U7: a shop whose database is down gets no connection, and the root says wh
     'describe at the root gives the reason',
     async () => {
       const { stdout } = await site.cli('--context', 'root', 'describe', 'service', 'pos');
-      return /does not reach db: .*connections to db stay within ulm/.test(stdout);
+      return /cannot reach db: .*connections to db stay within ulm/.test(stdout);
     },
     BOUND_MS,
   );

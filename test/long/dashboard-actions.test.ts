@@ -228,7 +228,7 @@ test('shows queues, runs and their output, and cancels a run', async () => {
   expect(await runCommand(await commandIn(page))).toBe('first\n<i>last\n');
 
   await goTo(page, '#/runs/train-a');
-  await page.locator('.notice').getByText('no node is connected that has gpu=none').waitFor();
+  await page.locator('.notice').getByText('no connected node has gpu=none').waitFor();
   const cancel = await confirmAction(await openDialog(page, 'Cancel run'));
   await page.locator('.page-head').getByText('cancelled').waitFor();
   expect(await runCommand(cancel)).toBe('train-a has already finished\n');
@@ -241,7 +241,7 @@ test('leads from the list of services to the reason why a cluster has no room', 
   const why = page.locator('.notice', { hasText: '1 instance is not placed' });
   await why
     .getByRole('listitem')
-    .getByText(/^city has no room: the instance needs 1\.2 cores/)
+    .getByText(/^city has no capacity: the instance needs 1\.2 cores/)
     .waitFor();
   await expectAccessible();
   await site.remove('root', 'big');

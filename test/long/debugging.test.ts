@@ -76,7 +76,7 @@ test('commands end after a silent client, a cut link or a revoked token, and oth
   frozen.child.kill('SIGSTOP');
   await site.api('root').revokeToken(id);
   site.wire('garching-2').silence();
-  await revoked.shows(/the connection to on-garching-1-\d+ broke/);
+  await revoked.shows(/the connection to on-garching-1-\d+ was lost/);
   flooding.child.kill('SIGKILL');
   await cut.shows(/error: Connection failed/);
   const left = () =>

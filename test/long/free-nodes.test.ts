@@ -80,7 +80,7 @@ test('nodes that find another orchestrator at the address of their cluster say s
   await tendril('apply', '-f', file);
   const isTold = async () =>
     (await tendril('describe', 'topology', 'milan')).stdout.includes(
-      `another orchestrator answers at ${url}; start each node with its own --listen`,
+      `a different orchestrator is listening at ${url}; start each node with its own --listen`,
     );
   await site.until('an operation says so', isTold, 20_000);
 });

@@ -82,7 +82,7 @@ test('the built-in policy decides while the module loops, and the module after i
     30_000,
   );
   onlyOn('root-1');
-  await untilEvent('answers again');
+  await untilEvent('is responding again');
   expect(await group.run('four')).toMatchObject({ node: 'root-1' });
 });
 

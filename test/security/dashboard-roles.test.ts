@@ -86,7 +86,7 @@ test('a provider sees machines, and nothing of their users', async () => {
   expect(await viewsOf(page)).toEqual(['Tendril', 'Overview', 'Nodes', 'Micro clouds', 'Events']);
   const views = ['#/', '#/nodes', '#/micro-clouds', '#/events', '#/@ulm/nodes/ulm-1', '#/services'];
   expect(await buttonsAt(page, ...views)).toEqual(['Drain']);
-  await page.getByText('Your roles do not include this view').waitFor();
+  await page.getByText('Your roles do not allow this view').waitFor();
   expect(refused).toEqual([]);
   await page.close();
 });

@@ -69,7 +69,7 @@ function usesLeft(text: string): Promise<number | null | undefined> {
 const turnedAway = (code: string, who: string) =>
   site.root.log.some(
     (line) =>
-      line.msg === 'turned away' &&
+      line.msg === 'connection rejected' &&
       line.level === 'warn' &&
       line.who === who &&
       String(line.reason).includes(`(${code})`),
@@ -278,7 +278,7 @@ test('a node that is removed is told so, and its instances are placed elsewhere'
     10_000,
   );
   expect(await members()).not.toContain('leaver');
-  expect(site.root.log.some(({ msg, who }) => msg === 'turned away' && who === 'leaver')).toBe(
+  expect(site.root.log.some(({ msg, who }) => msg === 'connection rejected' && who === 'leaver')).toBe(
     true,
   );
 

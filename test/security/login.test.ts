@@ -162,7 +162,7 @@ test('a trusted label counts when the node and its cluster have it', async () =>
   await site.until(
     'the reason',
     async () =>
-      (await site.api('root').instances('pay'))[0]?.reason.includes('lacks this label itself'),
+      (await site.api('root').instances('pay'))[0]?.reason.includes('itself lacks this label'),
     WAIT_MS,
   );
   expect(await label('cluster', 'label', 'ulm')).toMatchObject({ exitCode: 0 });

@@ -197,7 +197,7 @@ test('TLS 1.2 is refused', async () => {
   expect(outcome).toBe('ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION');
   await site.until(
     'the root tells of it',
-    () => site.root.log.some(({ msg }) => msg === 'turned away'),
+    () => site.root.log.some(({ msg }) => msg === 'connection rejected'),
     5_000,
   );
 });

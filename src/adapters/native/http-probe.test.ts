@@ -56,7 +56,7 @@ test.each([
     'another protocol',
     (socket: Socket) =>
       socket.write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n'),
-    'no answer',
+    'no response',
   ],
 ])('a program that answers with %s', async (_what, answer, expected) => {
   const outcome = await httpProbe.get(await listen(answer), '/', new AbortController().signal);

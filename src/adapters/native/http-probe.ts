@@ -31,7 +31,7 @@ export const httpProbe: HttpProbe = {
       });
       return ok(response.destroy().statusCode ?? 0);
     } catch (error) {
-      if (error instanceof NoResponse) return refused('no answer');
+      if (error instanceof NoResponse) return refused('no response');
       const code = ioErrorCode(error);
       const problem = PROBLEMS[code] ?? (code.startsWith('HPE_') ? 'the response is not HTTP' : '');
       if (problem !== '') return refused(problem);

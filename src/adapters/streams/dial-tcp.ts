@@ -11,7 +11,7 @@ export function dialTcp(host: string, port: number): Promise<Socket> {
       socket.destroy();
       reject(new CodedError('unreachable', `${host}:${port} (${problem})`));
     };
-    const timer = setTimeout(() => fail('no answer'), limits.connectMs);
+    const timer = setTimeout(() => fail('no response'), limits.connectMs);
     socket.once('close', () => clearTimeout(timer));
     socket.once('connect', () => {
       clearTimeout(timer);

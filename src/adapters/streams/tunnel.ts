@@ -85,7 +85,7 @@ export class Tunnel {
       if (!isUpgrade(response)) throw new Error(`status ${response.statusCode}`);
     } catch (error) {
       connection.destroy();
-      const problem = signal.aborted ? 'no answer' : (error as Error).message;
+      const problem = signal.aborted ? 'no response' : (error as Error).message;
       throw new CodedError('unreachable', `${host} (${problem})`);
     }
     return new Tunnel(connection);

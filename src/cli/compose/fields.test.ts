@@ -250,7 +250,7 @@ describe('what cannot be honoured', () => {
     ['volumes: ["/srv:/srv:Z"]', 'sets no SELinux labels'],
     ['volumes: [{ type: bind, source: /a, target: /a, bind: { propagation: rshared } }]', 'later'],
     ['volumes: [{ type: bind, source: /a, target: /a, volume: { subpath: b } }]', 'whole volume'],
-    ['deploy: { update_config: { parallelism: 2 } }', 'one after the other'],
+    ['deploy: { update_config: { parallelism: 2 } }', 'one at a time'],
     ['labels: [a=b]', 'are set on the service, not on its containers'],
     ['container_name: web_1', 'only other services can reach the service by this name'],
     ['logging: { driver: json-file }', 'each node keeps the output for `tendril logs`'],

@@ -50,5 +50,5 @@ function delayAfter(crashes: number): number {
 }
 
 function delayReason(crashes: number): string {
-  return `tendril ended ${crashes === 2 ? 'twice' : `${crashes} times`} while starting this instance; its log on the node says why`;
+  return `tendril crashed ${crashes === 2 ? 'twice' : `${crashes} times`} while starting this instance; see its log on the node`;
 }

@@ -36,7 +36,7 @@ import { InstanceStaging } from './staging.ts';
 
 /** For strays, whose service and its `stopGrace` are unknown. */
 const STRAY_GRACE_MS = 10_000;
-const MACHINE_ENDED = 'its virtual machine has ended';
+const MACHINE_ENDED = 'its virtual machine has exited';
 
 export interface LifecycleComponents {
   readonly instances: Map<string, InstanceOnNode>;
@@ -270,7 +270,7 @@ export class InstanceLifecycle {
     const instance = this.#effectEnded(id);
     // After a failed check it has this state already.
     if (!instance || instance.state === 'FAILED') return;
-    const reason = 'stopped: no orchestrator within stopOnNodeAfter';
+    const reason = 'stopped: the orchestrator was unreachable for longer than stopOnNodeAfter';
     instance.setState('FAILED', nowMs, { reason, endpoints: [] });
   }
 

@@ -228,7 +228,7 @@ describe('an orchestrator', () => {
     site.pass(101_000, 'n1', 'n2');
     expect([site.on(from), site.on(to)]).toEqual([['web-1'], []]);
     expect(site.core.eventsAfter(0).map(({ message }) => message)).toContain(
-      `stays: web-2 does not work on ${to}`,
+      `stays: web-2 failed on ${to}`,
     );
   });
 

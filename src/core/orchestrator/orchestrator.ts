@@ -346,7 +346,7 @@ export class Orchestrator {
     this.#snapshots.entryApplied(index, data);
     // The digest in the hello did not contain this entry, so a revocation could get lost.
     if (logged.command.type === 'parentAccess' && this.#parent.hasReplaced(logged.command.session))
-      this.#context.emit({ type: 'restartUplink', reason: 'users have changed since the hello' });
+      this.#context.emit({ type: 'restartUplink', reason: 'users changed during the handshake' });
   }
 
   /** Notifies each part of the orchestrator about the changes that concern it. */

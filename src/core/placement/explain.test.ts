@@ -16,7 +16,7 @@ it.each<[expected: string, refusals: readonly RefusalView[]]>([
     ),
   ],
   [
-    '1 node has too few free resources, 1 refused it: its disk is full',
+    '1 node has insufficient free resources, 1 refused it: its disk is full',
     refusals(
       ['resources', 'needs 2 cores, 1.5 free'],
       ['excluded', 'refused it: its disk is full'],

@@ -109,7 +109,7 @@ export function summariseRefusals(refusals: readonly RefusalView[], noun: string
     return `there is no ${first.detail.slice('is not '.length)}`;
   const counts = new Map<string, number>();
   for (const { detail, kind } of refusals) {
-    const reason = kind === 'resources' ? 'has too few free resources' : detail;
+    const reason = kind === 'resources' ? 'has insufficient free resources' : detail;
     counts.set(reason, (counts.get(reason) ?? 0) + 1);
   }
   const reasons = [...counts].sort((a, b) => b[1] - a[1]);

@@ -133,7 +133,7 @@ export function explainWaitingCopies(service: ServiceRecord, context: ViewContex
   const { present, wanted } = copiesOf(service, context);
   if (wanted <= present) return '';
   const waiting =
-    wanted - present === 1 ? '1 instance waits' : `${wanted - present} instances wait`;
+    wanted - present === 1 ? '1 instance is waiting' : `${wanted - present} instances are waiting`;
   if (service.owner === 'parent') return `${waiting} for the quota at the parent`;
   const namespace = namespaceOf(service.key);
   const quota = must(quotaOf(state, namespace), 'a quota');

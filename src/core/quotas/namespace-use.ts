@@ -58,7 +58,7 @@ export function explainExcess(
     return `${resource} ${used} of ${most}`;
   });
   if (amounts.length === 0) return null;
-  return `uses more than its quota (${amounts.join(', ')}); nothing stops, but this use cannot grow`;
+  return `exceeds its quota (${amounts.join(', ')}); nothing is stopped, but usage cannot grow`;
 }
 
 /** For one round or one entry of tasks, in which only leases and objects change. */

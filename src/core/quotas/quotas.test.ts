@@ -92,7 +92,7 @@ describe('services', () => {
     const declaration = { name: 'shop', labels: {}, spec: { quota: { instances: 1 } } };
     expect(
       namespaceKind.warning?.(declaration as never, site.core.viewContext(site.nowMs)),
-    ).toMatch(/^uses more than its quota \(instances 4 of 1\); nothing stops/);
+    ).toMatch(/^exceeds its quota \(instances 4 of 1\); nothing is stopped/);
     site.setQuota({ instances: 1 });
     expect(site.core.eventsAfter(0).at(-1)).toMatchObject({ level: 'warning' });
     expect(site.on('n1')).toHaveLength(4);
@@ -142,7 +142,7 @@ describe('instances for each node', () => {
     site.pass(500, 'n1', 'n2', 'n3');
     expect(site.on('n3')).toEqual([]);
     expect(site.reasonOf(WEB)).toBe(
-      '1 instance waits for the quota of shop, instances: needs 1 more, 2 of 2 in use',
+      '1 instance waiting for the quota of shop, instances: needs 1 more, 2 of 2 in use',
     );
     site.setQuota({ instances: 3 });
     site.obey('n3');
@@ -189,7 +189,7 @@ describe('instances for each node', () => {
     site.reportCopies('east', 1, 3);
     site.reportCopies('west', 1, 3);
     expect(allowed()).toEqual([3, 1]);
-    expect(site.reasonOf(WEB)).toMatch(/^2 instances wait for the quota of shop/);
+    expect(site.reasonOf(WEB)).toMatch(/^2 instances are waiting for the quota of shop/);
     site.report('east', [
       { ...reportOf(site.on('east')[0] ?? '', 'RUNNING'), copies: { present: 2, wanted: 2 } },
     ]);
@@ -224,7 +224,7 @@ describe('instances for each node', () => {
     site.obey('n2');
     expect(['n1', 'n2', 'n3'].map((node) => site.on(node).length)).toEqual([1, 1, 0]);
     expect(site.reasonOf(`parent:${assignment.id}`)).toBe(
-      '1 instance waits for the quota at the parent',
+      '1 instance is waiting for the quota at the parent',
     );
     expect(site.use.instances).toBe(0);
     site.fromParent(assignment);
@@ -240,7 +240,7 @@ describe('tasks', () => {
     site.submit('other');
     expect(site.partOf('shop_c')).toMatchObject({
       state: 'QUEUED',
-      reason: 'waits for the quota of shop, tasks: needs 1 more, 2 of 2 in use',
+      reason: 'waiting for the quota of shop, tasks: needs 1 more, 2 of 2 in use',
     });
     expect(site.partOf('other').state).toBe('RUNNING');
     const restored = OrchestratorState.fromJSON(
@@ -279,7 +279,7 @@ describe('tasks', () => {
     const runs = ['shop_a', 'shop_b', 'shop_c'].map((id) => ({ id, name: 'a', work: 0 }));
     const request = { type: 'submitRuns', runs, works } as const;
     expect(apply(state, { atMs: 0, command: { type: 'request', request } }).answer).toMatchObject({
-      error: { code: 'limit_reached', what: expect.stringContaining('wait in namespace shop') },
+      error: { code: 'limit_reached', what: expect.stringContaining('queued run parts in namespace shop') },
     });
   });
 });

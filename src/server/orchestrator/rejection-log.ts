@@ -30,7 +30,7 @@ export class RejectionLog {
       return;
     }
     const others = this.#omitted === 0 ? '' : ` (and ${this.#omitted} others)`;
-    this.#logger.warn({ reason: `${reason}${others}`, who: subject }, 'turned away');
+    this.#logger.warn({ reason: `${reason}${others}`, who: subject }, 'connection rejected');
     this.#omitted = 0;
   }
 

@@ -46,7 +46,7 @@ export class ServiceContinuity {
     const isRunning = machines.some(({ running }) => [...running].some((id) => /^own-/.test(id)));
     if (isRunning) this.#served.add(group);
     else if (this.#served.has(group))
-      throw new SimulationFailure(`the service of ${group.name} does not run any more`);
+      throw new SimulationFailure(`the service of ${group.name} is no longer running`);
   }
 
   /** Those that are not to end. */

@@ -80,7 +80,7 @@ function Editor({ manifest, namespace, setManifest, setReview }: EditorProps) {
   return (
     <form onSubmit={preview} aria-busy={isBusy}>
       <label>
-        File: manifests, a Compose file, or a file of edgeIO
+        File: Tendril manifests, a Compose file or an edgeIO file
         <input
           type="file"
           accept=".yaml,.yml,.json"
@@ -128,7 +128,7 @@ function Changes({ words, review, setReview, onClose }: ChangesProps) {
     );
   const isRefused = results.some(({ effect }) => effect === 'refused');
   const withoutChanges = isRefused ? 'This cannot be applied' : 'There is nothing to apply';
-  const heading = hasChanges ? 'Preview: nothing is applied yet' : withoutChanges;
+  const heading = hasChanges ? 'Preview: nothing has been applied yet' : withoutChanges;
   return (
     <>
       <h3 ref={useFocus<HTMLHeadingElement>(isApplied)} class="step" tabIndex={-1}>

@@ -17,7 +17,7 @@ export function DrainButton({ child }: { readonly child: ChildView }) {
     <>
       {(state === 'cordoned' || state === 'draining') && (
         <ActionButton verb="Uncordon" subject={subject} action={uncordon(kind, name)}>
-          <p>The {kind} gets new instances again. Instances that have left do not return.</p>
+          <p>The {kind} will accept new instances again. Instances that have moved away do not move back.</p>
         </ActionButton>
       )}
       {state !== 'draining' && (
@@ -62,7 +62,7 @@ function BoundInstances({ child: { kind, name } }: { readonly child: ChildView }
   });
   if (bound.length === 0) return null;
   return (
-    <Notice health="warning" title="Some instances cannot leave">
+    <Notice health="warning" title="Some instances cannot move">
       {bound.slice(0, BOUND_SHOWN).map(({ bond, id }) => (
         <p key={id}>
           {id}: {bond}

@@ -85,8 +85,8 @@ function MigrateDialog({ instance, onClose }: Closable & { readonly instance: In
       )}
       <p class="muted">
         {isLive
-          ? 'The machine continues there after a short pause. It stays if the copy fails.'
-          : 'A new instance starts there, then this one stops. It stays if the new instance finds no place, or does not become ready.'}
+          ? 'The virtual machine resumes there after a short pause. If the copy fails, it stays where it is.'
+          : 'A new instance starts there, then this one stops. This one keeps running if the new instance cannot be placed or does not become ready.'}
       </p>
     </ActionDialog>
   );

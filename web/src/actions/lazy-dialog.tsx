@@ -19,7 +19,7 @@ export function LazyDialog<Module>({ title, load, onClose, children }: LazyDialo
       () =>
         setContent(
           <Notice health="bad" title="This part of the page cannot be loaded">
-            The connection is lost, or the orchestrator was upgraded. Reload the page.
+            The connection was lost, or the orchestrator was upgraded. Reload the page.
           </Notice>,
         ),
     );

@@ -32,7 +32,7 @@ const NO_FILES: LocalFiles = {
   typeOf: async () => null,
   readText: async () =>
     refused(
-      'is a local file, which the dashboard cannot read: write its text into the manifest, or use tendril apply -f',
+      'is a local file, which the dashboard cannot read: paste its contents into the manifest, or use tendril apply -f',
     ),
 };
 

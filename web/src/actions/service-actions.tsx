@@ -20,7 +20,7 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
     <>
       {isCanaryReady && (
         <ActionButton verb="Promote" subject={name} action={promote(name)}>
-          <p>The update continues, and replaces all other instances.</p>
+          <p>The rollout continues and replaces the remaining instances.</p>
         </ActionButton>
       )}
       {typeof replicas === 'number' && (
@@ -30,8 +30,7 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
       )}
       <ActionButton verb="Restart" subject={name} action={restart(name)}>
         <p>
-          New instances replace all instances, one after the other. If a new instance does not
-          become ready, the others stay.
+          All instances are replaced one at a time. If a new instance does not become ready, the remaining old ones keep running.
         </p>
       </ActionButton>
       {earlier.length > 0 && (
@@ -91,7 +90,7 @@ function RollbackDialog({ name, earlier, onClose }: RollbackDialogProps) {
           ))}
         </select>
       </label>
-      <p class="muted">Instances that run this version already stay.</p>
+      <p class="muted">Instances that already run this version are not replaced.</p>
     </ActionDialog>
   );
 }

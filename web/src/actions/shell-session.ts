@@ -65,7 +65,7 @@ export class ShellSession {
       this.#listener.changed({ health: 'good', label: 'Connected' });
     }
     if (control.type === 'exited')
-      this.#end({ health: 'idle', label: `The shell has ended with code ${control.exitCode}` });
+      this.#end({ health: 'idle', label: `The shell exited with code ${control.exitCode}` });
     if (control.type === 'failed') {
       const label = `${control.code.replaceAll('_', ' ')}: ${control.problem}`;
       this.#end({ health: 'bad', label });
@@ -73,14 +73,14 @@ export class ShellSession {
   }
 
   async #explainClose(): Promise<void> {
-    if (this.#phase === 'open') this.#end({ health: 'bad', label: 'The connection is lost' });
+    if (this.#phase === 'open') this.#end({ health: 'bad', label: 'Connection lost' });
     if (this.#phase === 'ended') return;
     // A browser hides why a WebSocket was refused. A plain request is refused for the same reasons,
     // and otherwise only because it is no WebSocket.
     const { code, message, hint } = toRequestError(await request(this.#path).catch((e) => e));
     const label =
       code === 'invalid_request'
-        ? 'The instance does not run, or its node is not connected'
+        ? 'The instance is not running, or its node is not connected'
         : `${message}. ${hint}`;
     this.#end({ health: 'bad', label });
   }

@@ -53,7 +53,7 @@ export function TerminalPanel({ instance }: { readonly instance: string }) {
         </label>
         {hasEnded && (
           <button type="button" onClick={() => setAttempt(attempt + 1)}>
-            Connect again
+            Reconnect
           </button>
         )}
       </div>

@@ -21,8 +21,8 @@ export function toRequestError(cause: unknown): RequestError {
   if (cause instanceof RequestError) return cause;
   return new RequestError({
     code: 'unreachable',
-    message: 'The orchestrator does not answer',
-    hint: 'Check that it runs, and that this machine reaches it.',
+    message: 'The orchestrator is not responding',
+    hint: 'Check that it is running and reachable from this machine.',
     details: [],
   });
 }

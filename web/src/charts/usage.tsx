@@ -51,8 +51,8 @@ export function Usage({ path }: { readonly path: string }) {
           ))}
         </div>
       ) : (
-        <Empty title="No readings yet">
-          {error?.message ?? 'Nodes report their use once a minute.'}
+        <Empty title="No metrics yet">
+          {error?.message ?? 'Nodes report their usage once a minute.'}
         </Empty>
       )}
     </Section>

@@ -131,7 +131,7 @@ function Content() {
     <>
       {error && (
         <Notice health="bad" title={error.message}>
-          The page shows the last known state, and reconnects by itself.
+          The page shows the last known state and will reconnect automatically.
         </Notice>
       )}
       <ChosenView />
@@ -145,7 +145,7 @@ function ChosenView() {
   if (!mayOpen(view))
     return (
       <Page title="No access">
-        <Empty title="Your roles do not include this view">
+        <Empty title="Your roles do not allow this view">
           <a href={href('')}>Go to the overview</a>
         </Empty>
       </Page>

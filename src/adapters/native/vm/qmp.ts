@@ -123,7 +123,7 @@ export class QmpClient {
 }
 
 const CLOSED: QmpMessage = { error: { desc: 'the connection was closed' } };
-const LATE: QmpMessage = { error: { desc: 'no answer' } };
+const LATE: QmpMessage = { error: { desc: 'no response' } };
 
 /**
  * The user of the instance owns the folder, and could put a link to the socket of another program

@@ -43,7 +43,7 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
       .impact(declaration, context)
       .some(({ instances }) => instances === 'replaced');
     return isUpdate && hasUpdateGap(declaration.spec, context.state)
-      ? 'requests fail for a moment: each old instance stops before its successor starts'
+      ? 'requests fail briefly: each old instance stops before its replacement starts'
       : null;
   },
 };

@@ -141,7 +141,7 @@ export type InstanceReport = z.output<typeof instanceReportSchema>;
  * The beginning of a cluster's reason if it refuses an instance only because its suitable nodes
  * have too few free resources.
  */
-export const NO_ROOM = 'no room';
+export const NO_ROOM = 'no capacity';
 
 /**
  * Makes a reason valid for a report: one line of limited length. Otherwise the parent would refuse

@@ -61,13 +61,13 @@ export const drainChild: RequestHandler<'drainChild'> = (state, { child, drainin
     if (draining && isBoundToData(state, instance) && !isForEachPlace(spec))
       changes.event(
         `instance/${instance.id}`,
-        `stays: ${child} has its ${describeStateKind(spec)}`,
+        `not moved: ${child} has its ${describeStateKind(spec)}`,
         'warning',
       );
   }
   changes.event(
     subjectOf(member),
-    draining ? 'draining: its instances move elsewhere' : 'draining ended',
+    draining ? 'draining: its instances move elsewhere' : 'drain cancelled',
   );
   return ok({ effect: 'changed', name: child });
 };

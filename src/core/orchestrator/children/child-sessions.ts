@@ -368,7 +368,7 @@ export class ChildSessions {
       this.#context.addEvent({
         level: 'warning',
         subject: 'orchestrator',
-        message: `most nodes are late: replacements would wait ${OUTAGE_GRACE_MS / 1000} s longer`,
+        message: `most nodes are overdue: replacements are delayed by ${OUTAGE_GRACE_MS / 1000} s`,
       });
     this.#isOutageSpreading = links.length > 0;
   }

@@ -30,7 +30,7 @@ export function renewChild(
   if (mayHaveWork(member) === hadWork) return;
   changes.changedChildren.add(record.name);
   for (const { service } of state.instancesOn(record.name)) changes.changedServices.add(service);
-  changes.event(subjectOf(member), record.isFree ? 'free: gets no work' : 'gets work');
+  changes.event(subjectOf(member), record.isFree ? 'free: runs no workloads' : 'accepts workloads');
 }
 
 /** If not, its instances move elsewhere. */

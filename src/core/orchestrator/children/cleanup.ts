@@ -82,7 +82,7 @@ export function applyCleanupStep(context: ChangeContext, step: CleanupStep): voi
       beginOperation(context, { action: 'dissolve', topology }, resource);
       changes.event(
         `topology/${topology}`,
-        'ends by the cleanup policy: it was deleted without its clusters',
+        'dissolved by the cleanup policy: it was deleted without its clusters',
       );
       return;
     }

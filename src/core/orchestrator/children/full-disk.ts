@@ -16,6 +16,6 @@ export function noticeFullDisk(
     subject: `${record.kind}/${record.name}`,
     message: now.isDiskFull
       ? `${disk} is full: nothing new can start there`
-      : `${disk} has room again`,
+      : `${disk} has free space again`,
   });
 }

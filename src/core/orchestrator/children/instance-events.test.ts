@@ -80,7 +80,7 @@ describe('an instance that has to stop', () => {
     settle(site);
     expect(messagesOf(site, 'web-2', 'stops')).toEqual([
       expect.stringMatching(
-        /^stops: an update has failed, rollback to version 1(; web-3 replaces it)?$/,
+        /^stops: an update failed, rollback to version 1(; web-3 replaces it)?$/,
       ),
     ]);
   });

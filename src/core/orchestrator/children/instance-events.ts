@@ -14,7 +14,7 @@ import type { OrchestratorState } from '../state/state.ts';
 /** The clock of a node may be ahead of the clock of its orchestrator by this much. */
 const CLOCK_SKEW_MS = 2_000;
 
-const NOT_NEEDED = 'it is not needed any more';
+const NOT_NEEDED = 'it is no longer needed';
 
 export function noteStop(
   state: OrchestratorState,
@@ -34,23 +34,23 @@ function stopCause(
   leaving: StopReason,
 ): string {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
-  if (leaving === 'idle') return 'it has had no users';
+  if (leaving === 'idle') return 'it had no users';
   if (service.deleting)
     return service.owner === 'parent'
-      ? 'the parent has stopped it'
+      ? 'the parent stopped it'
       : withActor('the service was deleted', service.deletedBy);
   const child = state.children.get(instance.child ?? '');
   const drain = child?.draining && withActor(`${instance.child} is drained`, child.drainedBy);
   switch (leaving) {
     case 'scaling':
-      if (isForEachPlace(state.specOf(instance))) return drain || 'its place needs no instance';
+      if (isForEachPlace(state.specOf(instance))) return drain || 'its node or site no longer needs an instance';
       return withActor(`the service was scaled to ${service.replicas}`, service.scaledBy);
     case 'updating':
       return withActor(updateCause(service), service.updatedBy);
     case 'migrating':
       return (!instance.move && drain) || withActor('it was migrated', instance.move?.actor);
     case 'replaced':
-      return `${instance.child} was away`;
+      return `${instance.child} was offline`;
     case 'surplus':
       // The new instance of an update that has failed, or that a later version has overtaken.
       if (instance.replaces !== null && instance.generation !== service.generation)
@@ -67,7 +67,7 @@ function updateCause(service: ServiceRecord): string {
   const { cause, sameAs } = presentVersion(service) ?? {};
   if (service.restartedAt === service.generation) return 'the service was restarted';
   if (cause === 'rollback') return `rollback to version ${sameAs}`;
-  if (cause === 'failure') return `an update has failed, rollback to version ${sameAs}`;
+  if (cause === 'failure') return `an update failed, rollback to version ${sameAs}`;
   return `update to version ${service.generation}`;
 }
 

@@ -93,7 +93,7 @@ export const setReplicaRole: RequestHandler<'setReplicaRole'> = (
     return refuseRequest('limit_reached', `${limits.orchestratorVoters} voters; demote one first`);
   state.replicas.set(replica.id, { ...replica, role });
   changes.groupChanged = true;
-  changes.event(`replica/${name}`, `is to be a ${role}`);
+  changes.event(`replica/${name}`, `is becoming a ${role}`);
   return ok({ effect: 'changed', name });
 };
 
@@ -160,7 +160,7 @@ export function applyRecovery(
   const message =
     others.length === 0
       ? `${name} started from a copy of its data directory: changes since the copy are undone`
-      : `recovered by hand: ${name} goes on alone, without ${others.join(', ')}`;
+      : `recovered manually: ${name} continues alone, without ${others.join(', ')}`;
   changes.event('orchestrator', message, 'warning');
 }
 

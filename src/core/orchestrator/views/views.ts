@@ -36,13 +36,13 @@ export interface ViewContext {
 type InstanceContext = Omit<ViewContext, 'uses' | 'readings' | 'published' | 'scaling'>;
 
 const LEAVING_REASON = {
-  scaling: 'fewer replicas are wanted',
-  migrating: 'its successor runs',
-  updating: 'its successor runs',
-  deleting: 'the service is deleted',
-  replaced: 'it was replaced while its node was away',
-  surplus: 'it is not needed any more',
-  idle: 'it has had no users',
+  scaling: 'the service was scaled down',
+  migrating: 'its replacement is running',
+  updating: 'its replacement is running',
+  deleting: 'the service was deleted',
+  replaced: 'it was replaced while its node was offline',
+  surplus: 'it is no longer needed',
+  idle: 'it had no users',
 } as const;
 
 /** The state of an instance as the user sees it, with the reason. */
@@ -65,10 +65,10 @@ export function stateOf(
   const link = observations.children.get(instance.child);
   const silentMs = link ? nowMs - link.lastHeardMs : 0;
   if (instance.lost) {
-    const silent = `has been silent for ${Math.round(silentMs / 1000)} s`;
+    const silent = `has been offline for ${Math.round(silentMs / 1000)} s`;
     const volumes = isBoundToData(state, instance) && describeVolumes(state.specOf(instance));
     const reason = volumes
-      ? `waits for ${instance.child}, which has its ${volumes}, but ${silent}`
+      ? `waiting for ${instance.child}, which has its ${volumes}, but ${silent}`
       : `${instance.child} ${silent}`;
     return { state: 'LOST', reason };
   }
@@ -90,7 +90,7 @@ export function stateOf(
   const next = isUpdate ? `${successor.id} (version ${successor.generation})` : successor.id;
   return {
     state: isUpdate ? 'RUNNING' : 'MIGRATING',
-    reason: `${next} takes over${waits === '' ? '' : `, but has no place: ${waits}`}`,
+    reason: `${next} takes over${waits === '' ? '' : `, but cannot be placed: ${waits}`}`,
   };
 }
 
@@ -101,10 +101,10 @@ function waitingReason(instance: InstanceRecord, { refusals, state }: InstanceCo
   const [first] = own;
   if (!first) {
     const isAnyFree = [...state.children.values()].some(({ record }) => record.isFree);
-    return isAnyFree ? 'there are only free nodes, which get no work' : 'there are no nodes yet';
+    return isAnyFree ? 'there are only free nodes, which run no workloads' : 'there are no nodes yet';
   }
   if (first.kind === WAITS_FOR_VOLUMES)
-    return `waits for ${own.map(({ child, detail }) => `${child}, which ${detail}`).join(' or ')}`;
+    return `waiting for ${own.map(({ child, detail }) => `${child}, which ${detail}`).join(' or ')}`;
   if (own.length === 1) return `${first.child} ${first.detail}`;
   const isCluster = ({ child }: RefusalView): boolean =>
     state.children.get(child)?.record.kind === 'cluster';

@@ -102,7 +102,7 @@ export class AlertWebhooks {
       this.#context.addEvent({
         level: 'warning',
         subject: `alert/${name}`,
-        message: `its webhook has not taken a message, and gets it again: ${problem}`,
+        message: `webhook delivery failed and will be retried: ${problem}`,
       });
     calls.failures += 1;
     calls.failedAtMs = nowMs;

@@ -219,12 +219,12 @@ test.each([
   [{ metric: 'cpu' }, 'spec.above: is missing'],
   [{ metric: 'cpu', above: '0.9' }, 'spec.above: "0.9" is not a percentage such as 90%'],
   [{ metric: 'cpu', above: '100%' }, 'spec.above'],
-  [{ metric: 'silent', above: '90%' }, 'spec.above: belongs to'],
+  [{ metric: 'silent', above: '90%' }, 'spec.above: applies only to'],
   [{ metric: 'silent', for: '2d' }, 'spec.for'],
   [{ metric: 'silent', select: 'site in hq' }, 'spec.select: "site in hq" at character 1'],
   [{ metric: 'silent', webhook: 'ftp://example.org' }, 'spec.webhook: expected an address'],
   [{ metric: 'silent', webhook: 'http://127.0.0.1\\@example.org/a' }, 'spec.webhook: expected'],
-  [{ metric: 'silent', webhook: 'https://example.org/...' }, 'spec.webhook: is not complete'],
+  [{ metric: 'silent', webhook: 'https://example.org/...' }, 'spec.webhook: is incomplete'],
 ])('a manifest with %j', (spec, problem) => {
   const manifest = {
     apiVersion: 'tendril/v1',

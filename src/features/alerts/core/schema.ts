@@ -26,7 +26,7 @@ const webhookSchema = boundedString(limits.addressLength).check(
   z.refine(isWebhookAddress, 'expected an address such as https://example.org/alerts'),
   z.refine(
     (address) => !address.endsWith(HIDDEN_PATH),
-    'is not complete, because tendril never shows the path of a webhook; write the whole address',
+    "is incomplete, because tendril never shows a webhook's path; enter the full URL",
   ),
 );
 
@@ -48,7 +48,7 @@ export const alertSpecSchema = z
     const selector = parseSelector(select);
     if (!selector.ok) refuse('select', selector.error);
     if (metric === 'silent' && above !== undefined)
-      refuse('above', 'belongs to cpu, memory and disk; leave it out');
+      refuse('above', 'applies only to cpu, memory and disk; remove it');
     if (metric !== 'silent' && above === undefined)
       refuse('above', 'is missing; expected a percentage such as 90%');
   });

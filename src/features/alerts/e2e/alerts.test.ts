@@ -107,7 +107,7 @@ test('an alert fires for the selected nodes, and its webhook gets every change',
   expect(changes('away')).toEqual(['root-1 firing', 'root-1 resolved']);
 
   const told = await ok('describe', 'alert', 'busy');
-  expect(told).toContain('its webhook has not taken a message, and gets it again');
+  expect(told).toContain('webhook delivery failed and will be retried');
   expect(told).toContain('fires for root-2');
   expect(told).toMatch(/http:\/\/127.0.0.1:\d+\/\.\.\.\n/);
   const log = JSON.stringify(deployment.node('root').log);

@@ -16,10 +16,10 @@ const PROBLEMS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   ECONNRESET: 'connection closed without a response',
   EPIPE: 'connection closed without a response',
-  EAI_AGAIN: 'the name server does not answer',
-  ENOTFOUND: 'no machine has this name',
+  EAI_AGAIN: 'the DNS server is not responding',
+  ENOTFOUND: 'host not found',
   ERR_INVALID_URL: 'the address is not valid',
-  ERR_TLS_CERT_ALTNAME_INVALID: 'its certificate is for another name',
+  ERR_TLS_CERT_ALTNAME_INVALID: 'its certificate is for a different host name',
 };
 
 export const webhook: Webhook = {
@@ -43,10 +43,10 @@ export const webhook: Webhook = {
 
 /** The messages of Node may contain the address. */
 function problemOf(error: unknown): string {
-  if (error instanceof NoResponse) return 'no answer';
+  if (error instanceof NoResponse) return 'no response';
   const code = systemCode(error);
-  if (UNTRUSTED_CERTIFICATE.has(code)) return 'no known authority has signed its certificate';
-  if (CERTIFICATE_OUT_OF_DATE.has(code)) return 'its certificate is out of date';
+  if (UNTRUSTED_CERTIFICATE.has(code)) return 'its certificate is signed by an unknown CA';
+  if (CERTIFICATE_OUT_OF_DATE.has(code)) return 'its certificate has expired or is not yet valid';
   if (code.startsWith('HPE_')) return 'the response is not HTTP';
   return PROBLEMS[code] ?? `it cannot be reached${code === '' ? '' : ` (${code})`}`;
 }

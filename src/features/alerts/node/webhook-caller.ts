@@ -41,7 +41,7 @@ export class WebhookCaller {
     this.#running.add(abort);
     try {
       const address = cipher()?.open(sealed);
-      if (address === undefined) return 'this replica cannot open its address yet';
+      if (address === undefined) return "this replica cannot decrypt the webhook's URL yet";
       return await (await openWebhook()).post(address, body, abort.signal);
     } catch (error) {
       return error instanceof Error ? error.message : String(error); // of `open`

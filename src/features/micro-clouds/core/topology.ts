@@ -47,11 +47,11 @@ const clusterSchema = z
   .check(
     z.refine(({ count, select }) => (count === undefined) === (select === undefined), {
       path: ['count'],
-      error: 'select and count belong together: which nodes, and how many',
+      error: 'select and count must be used together',
     }),
     z.refine(({ nodes, select }) => select !== undefined || Object.keys(nodes).length > 0, {
       path: ['nodes'],
-      error: 'a cluster needs nodes: name them here, or use select and count',
+      error: 'a cluster needs nodes: list them here, or use select and count',
     }),
   );
 export type ClusterSpec = z.output<typeof clusterSchema>;
@@ -79,7 +79,7 @@ export const topologySpecSchema = z
         .check(
           z.refine(({ share, type }) => share === undefined || type === 'canary', {
             path: ['share'],
-            error: 'only the strategy canary has a share',
+            error: 'applies only to the canary strategy',
           }),
         ),
       {},

@@ -77,7 +77,7 @@ export class MemberGossip {
       .catch((error: unknown) => {
         if (!(error instanceof CodedError)) throw error;
         // The orchestrator vouches for this member instead.
-        this.#components.logger.warn({ problem: error.message }, 'takes no part in gossip');
+        this.#components.logger.warn({ problem: error.message }, 'not taking part in gossip');
       });
   }
 

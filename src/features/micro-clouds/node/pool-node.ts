@@ -209,7 +209,7 @@ class NodeWithHome {
     try {
       return formationAnswerSchema.parse(await home.request('GET', '/v1/formation')).formation;
     } catch (error) {
-      logger.info({ problem: String(error) }, 'neither the cluster nor the home can be reached');
+      logger.info({ problem: String(error) }, 'neither the cluster nor the home orchestrator is reachable');
       return undefined;
     }
   }
@@ -218,7 +218,7 @@ class NodeWithHome {
 /** Nodes on one machine have the same default port. Then the first one answers for all of them. */
 function whyNotEntered(part: ClusterPart, { code, message }: CodedError): string {
   return code === 'wrong_ca' && part.kind !== 'founder'
-    ? `another orchestrator answers at ${part.meetingPoint.url}; start each node with its own --listen`
+    ? `a different orchestrator is listening at ${part.meetingPoint.url}; start each node with its own --listen`
     : message;
 }
 

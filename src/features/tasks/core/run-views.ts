@@ -72,7 +72,7 @@ function partView(part: PartRecord, id: string): PartView {
   const pause =
     pausedUntilMs === undefined
       ? ''
-      : `it has failed ${failures === 1 ? 'once' : `${failures} times`}, and is repeated`;
+      : `it failed ${failures === 1 ? 'once' : `${failures} times`}; retrying`;
   return {
     id,
     state: stateOfPart(part),

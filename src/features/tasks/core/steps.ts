@@ -77,7 +77,7 @@ export function applyTaskStep(context: TaskStepContext, step: TaskStep): void {
     case 'reclaim':
       for (const one of [...queue.leases.of(step.child).parts.values()]) {
         queue.reclaim(one);
-        interrupted(context, one, `${step.child} was silent for too long`);
+        interrupted(context, one, `${step.child} was offline for too long`);
       }
       return;
     case 'giveUp': {

@@ -33,7 +33,7 @@ export function storeOutputs(
     const path = node === undefined ? child : `${child}/${node}`;
     for (const [index, file] of outputs.entries()) {
       const key = keyAt(declared[index]?.object ?? '', name, path);
-      if (!objectKeySchema.safeParse(key).success) return `"${key}" is no key of an object`;
+      if (!objectKeySchema.safeParse(key).success) return `"${key}" is not a valid object key`;
       values.set(key, { key, ...file });
     }
   }

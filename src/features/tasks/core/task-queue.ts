@@ -258,7 +258,7 @@ export class TaskQueue {
     }
     const held = run.parts.flatMap((part, index) => (part.isHeld ? { run, index, part } : []));
     for (const { part } of held) part.isHeld = undefined;
-    const reason = `not run, because ${end.node ?? 'another part'} has failed`;
+    const reason = `not run, because ${end.node ?? 'another part'} failed`;
     const cancelled = { state: 'CANCELLED', outcome: 'returned', atMs: end.atMs, reason } as const;
     for (const one of held) this.end(one, { ...cancelled, node: one.part.place }, changes);
   }

@@ -29,7 +29,7 @@ export function explainQuotaWait(
   const found = namespace === null ? null : quotas(namespace);
   if (!found) return null;
   const scarcity = explainScarcity(found.quota, addUse(found.use, planned), useOfPart(one, need));
-  return scarcity && `waits for the quota of ${namespace}, ${scarcity}`;
+  return scarcity && `waiting for the quota of ${namespace}, ${scarcity}`;
 }
 
 /** The parts that one round leases. */

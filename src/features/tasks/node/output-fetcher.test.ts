@@ -167,7 +167,7 @@ test('only the nodes whose files are lost have failed', async () => {
     ...{ node: `n${at}`, outcome: 'succeeded' as const, exitCode: 0, outputs: files },
   }));
   const report = await rig([noBlob])('c1', 'a', { places });
-  const reason = 'c1 does not have its output files any more';
+  const reason = 'c1 no longer has its output files';
   expect(report).toMatchObject({ outcome: 'failed', reason });
   expect(report.places).toEqual([
     places[0],

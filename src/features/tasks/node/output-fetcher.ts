@@ -87,12 +87,12 @@ export class OutputFetcher {
       const problem = await this.#tryToStore(fetch);
       if (problem === null) {
         if (lost.size === 0) return report;
-        return failedWithout(lost, report, `${child} does not have its output files any more`);
+        return failedWithout(lost, report, `${child} no longer has its output files`);
       }
       const { code, message } = problem;
       lastingSinceMs = LASTING.includes(code) ? (lastingSinceMs ?? clock.elapsedMs()) : null;
       if (lastingSinceMs !== null && clock.elapsedMs() - lastingSinceMs >= LASTING_MAX_MS)
-        return failedWithout(hashes, report, `its output files are not stored: ${message}`);
+        return failedWithout(hashes, report, `its output files were not stored: ${message}`);
       logger.warn({ code, problem: message, attempt: report.id }, 'no output files yet');
       await this.#stop.wait(clock, RETRY_MS);
     }

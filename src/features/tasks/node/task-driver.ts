@@ -77,7 +77,7 @@ const OF_NODES: readonly ErrorCode[] = [
   'data_dir_read_only',
   'disk_full',
 ];
-const WAS_OFF = 'the node was off';
+const WAS_OFF = 'the node was down';
 
 export class TaskDriver {
   readonly #components: TaskDriverComponents;

@@ -36,7 +36,7 @@ export async function connectionTable(
       String(open),
     ]);
   const failures = connections.flatMap(({ id, problem, service }) =>
-    problem === undefined ? [] : `${id} does not reach ${service}: ${printable(problem)}\n`,
+    problem === undefined ? [] : `${id} cannot reach ${service}: ${printable(problem)}\n`,
   );
   const head = ['INSTANCE', 'USES', 'THERE', 'OVER', 'OPENED IN', 'OPEN'];
   const lines = [...failures, ...problems, ...listed.map(({ problem }) => problem)].join('');

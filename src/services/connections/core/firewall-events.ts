@@ -38,6 +38,6 @@ export function noticeDockerRules(
     subject: `${record.kind}/${record.name}`,
     message: lacksDockerRules
       ? DOCKER_RULES_ADVICE
-      : "no container lacks Docker's firewall rules now",
+      : "Docker's firewall rules are back in place for all containers",
   });
 }

@@ -64,7 +64,7 @@ export function refuseGroup(
       ? `${first.child} ${first.detail}`
       : summariseRefusals(refusals, 'candidate');
   const child = `service ${nameOf(lacking)}`;
-  const others = [{ child, kind: 'near', detail: `has no place: ${reason}` }];
+  const others = [{ child, kind: 'near', detail: `cannot be placed: ${reason}` }];
   return refused(
     new Map(Array.from(group, (service) => [service, service === lacking ? refusals : others])),
   );

@@ -41,7 +41,7 @@ it('places an instance only on a node with one of the used service (U4)', () => 
   apply(site, web(near('db', 'node', cpu(1)), 'large'));
   expect(placesOf(site, 'large')).toEqual([null]);
   expect(reasonsOf(site, 'large')).toEqual([
-    '2 nodes have no instance of db, 1 has too few free resources',
+    '2 nodes have no instance of db, 1 has insufficient free resources',
   ]);
 });
 
@@ -69,7 +69,7 @@ it('names the service that lacks a place', () => {
   const site = siteWith('n1', 'n2');
   apply(site, web(near('db', 'node'), 'shop'), web(alone({ placement: { node: 'n9' } }), 'db'));
   expect(reasonsOf(site, 'db')).toEqual(['there is no node n9']);
-  expect(reasonsOf(site, 'shop')).toEqual(['service db has no place: there is no node n9']);
+  expect(reasonsOf(site, 'shop')).toEqual(['service db cannot be placed: there is no node n9']);
 });
 
 it('starts a circle', () => {

@@ -54,7 +54,7 @@ export class NearUses {
       const children = [...this.childrenWith(service)];
       if (children.length === 0) {
         const isThere = this.#state.servicesAlike(service).length > 0;
-        const detail = isThere ? 'runs nowhere yet' : 'does not exist';
+        const detail = isThere ? 'is not running anywhere yet' : 'does not exist';
         return refused([{ child: `service ${used}`, kind: 'near', detail }]);
       }
       for (const name of names)

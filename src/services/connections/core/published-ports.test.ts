@@ -81,7 +81,7 @@ test('a cluster connects users only with what it publishes (U6)', () => {
     ['milan', '../db'],
     ['milan', 'shop'],
   ] as const)
-    expect(() => published.findFor(child, service)).toThrow('among those that');
+    expect(() => published.findFor(child, service)).toThrow('in the ports that');
 });
 
 test('a port that is closed at a cluster is an event and the reason of the service', () => {

@@ -72,13 +72,13 @@ export class PublishedPorts {
   findFor(child: string, service: string): string {
     if (this.portsOf(child).some((port) => port.service === service))
       return service.slice(ABOVE.length);
-    throw new CodedError('not_found', `service ${service} among those that ${child} publishes`);
+    throw new CodedError('not_found', `service ${service} in the ports that ${child} publishes`);
   }
 
   /** The same for a replica of this orchestrator. */
   findHere(service: string): string {
     if (this.here.some((port) => port.service === service)) return service;
-    throw new CodedError('not_found', `service ${service} among those that are published here`);
+    throw new CodedError('not_found', `service ${service} in the ports published here`);
   }
 
   /**
@@ -155,7 +155,7 @@ export class PublishedPorts {
     for (const place of this.#declared.get(service)?.publish.flatMap(({ at }) => at) ?? []) {
       const [first = ''] = place.split('/');
       if (place !== name && children.get(first)?.record.kind !== 'cluster')
-        return `its port cannot open at ${place}: there is no cluster ${first}`;
+        return `its port cannot be opened at ${place}: there is no cluster ${first}`;
     }
     const closed = [...this.#closed.values()].flat().find((port) => port.service === service);
     return closed ? this.#describe(closed) : this.#findPortWithoutInstance(service);

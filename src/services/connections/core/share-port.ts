@@ -17,7 +17,7 @@ export function sharePort(published: readonly PublishedPort[]): {
     else if (rival.service !== service || rival.host !== host)
       closed.push({
         ...port,
-        reason: `service ${rival.service} has it${host ? '' : ', and only services with a host can share a port'}`,
+        reason: `service ${rival.service} already uses it${host ? '' : ', and only services with a host can share a port'}`,
       });
   }
   return { open, closed };

@@ -26,7 +26,7 @@ test.each([
   ['shop-2', 'shop'],
   ['unknown-3', 'db'],
 ])('%s may not connect to %s, because it does not declare it (U1)', (instance, service) => {
-  expect(() => find(siteWithDatabase(), instance, service)).toThrow('among those that');
+  expect(() => find(siteWithDatabase(), instance, service)).toThrow('in the uses of');
 });
 
 test('an instance that has to stop is not listed, also before its node has reported that', () => {

@@ -255,7 +255,7 @@ function findDeclaration(
   const spec = service?.specs.get(instance?.generation ?? 0);
   const use = spec?.uses.find((one) => one.service === used);
   if (!service || instance?.child !== child || !use)
-    throw new CodedError('not_found', `service ${used} among those that ${id} uses`);
+    throw new CodedError('not_found', `service ${used} in the uses of ${id}`);
   return { owner: service, scope: use.scope };
 }
 

@@ -158,7 +158,7 @@ class PortListener {
     this.#connect(user).catch((error: unknown) => {
       this.refused += 1;
       const [{ port } = {}] = this.published;
-      this.#components.logger.debug({ port, problem: String(error) }, 'no connection for a user');
+      this.#components.logger.debug({ port, problem: String(error) }, 'cannot connect a client to the service');
       user.destroy();
     });
   }
@@ -207,7 +207,7 @@ function readServerName(clock: Clock, user: Duplex): Promise<string | null> {
       reject(new CodedError('invalid_request', problem));
     };
     const ended = (): void => fail('the client disconnected');
-    const cancel = clock.startTimer(limits.clientHelloMs, () => fail('no TLS in time'));
+    const cancel = clock.startTimer(limits.clientHelloMs, () => fail('timed out waiting for the TLS handshake'));
     const take = (bytes: Uint8Array): void => {
       received = Buffer.concat([received, bytes]);
       packets += 1;
@@ -216,7 +216,7 @@ function readServerName(clock: Clock, user: Duplex): Promise<string | null> {
         finish();
         user.unshift(received);
         resolve(hello.name);
-      } else if (hello.kind === 'invalid') fail('this is not TLS');
+      } else if (hello.kind === 'invalid') fail('the client did not start a TLS handshake');
       else if (received.length > limits.clientHelloBytes) fail('too many bytes before TLS begins');
       else if (packets >= limits.clientHelloPackets) fail('too many packets before TLS begins');
     };

@@ -97,7 +97,7 @@ test('a session that takes long to open serves the next attempt', async () => {
   const connecting = connections.connect('any', { protocol: 'tcp' }).finally(() => {
     isOver = true;
   });
-  const failing = expect(connecting).rejects.toThrow('no answer');
+  const failing = expect(connecting).rejects.toThrow('no response');
   await vi.waitUntil(() => sessions === 1);
   const passTime = () => {
     clock.advance(1_000);

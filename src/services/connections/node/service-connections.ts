@@ -114,7 +114,7 @@ export class ServiceConnections {
     for (;;) {
       // Nothing would end a session that opens now.
       if (this.#isEnded)
-        throw new CodedError('unavailable', `the use of ${this.#service} has ended`);
+        throw new CodedError('unavailable', `the instance no longer uses ${this.#service}`);
       const untried = this.#targets.filter(({ id }) => !tried.has(id));
       const [target] = orderTargets(untried, choose, (id) => this.#recordOf(id), {
         nowMs: clock.elapsedMs(),
@@ -192,7 +192,7 @@ export class ServiceConnections {
   #inTime(opening: Promise<Duplex>): Promise<Duplex> {
     return new Promise((resolve, reject) => {
       const cancelTimer = this.#components.clock.startTimer(limits.connectMs, () => {
-        reject(new CodedError('unreachable', `an instance of ${this.#service} (no answer)`));
+        reject(new CodedError('unreachable', `an instance of ${this.#service} (no response)`));
         opening.then(
           (stream) => stream.destroy(),
           () => undefined,

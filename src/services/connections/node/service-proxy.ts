@@ -78,7 +78,7 @@ export class ServiceProxy {
         await this.#listen(instance, service, place).catch((error: unknown) => {
           this.#components.logger.warn(
             { instance, service, ...place, problem: String(error) },
-            'the instance cannot reach a service while another program has its port',
+            'the instance cannot reach a service because another program is using its port',
           );
           this.#listenLater(instance, service, place);
         });
@@ -166,12 +166,12 @@ export class ServiceProxy {
       });
       const opening =
         open > limits.serviceConnections
-          ? Promise.reject(new CodedError('limit_reached', `connections with ${service}`))
+          ? Promise.reject(new CodedError('limit_reached', `too many connections to ${service}`))
           : connect(instance, service, protocol);
       opening.then(
         (stream) => join(connection, stream),
         (error: unknown) => {
-          logger.warn({ instance, service, problem: String(error) }, 'no connection to a service');
+          logger.warn({ instance, service, problem: String(error) }, 'cannot connect to a service');
           connection.destroy();
         },
       );

@@ -19,13 +19,13 @@ export function liveMoveObstacle(
 ): string | null {
   const spec = state.specOf(instance);
   if (spec.runtime !== 'vm') return 'has no `runtime: vm` in its spec; migrate it without --live';
-  if (spec.resources.devices) return 'has devices of its node';
+  if (spec.resources.devices) return 'uses devices on its node';
   if (spec.selfOrganising) return 'belongs to a self-organising service';
-  if (isAtTarget) return 'runs there already';
+  if (isAtTarget) return 'already runs there';
   if (instance.move !== null || instance.migration || state.successorOf(instance.id) !== null)
-    return 'is being replaced or moved already';
+    return 'is already being replaced or moved';
   const isOutdated = instance.generation !== state.services.get(instance.service)?.generation;
-  return isOutdated ? 'waits for an update' : null;
+  return isOutdated ? 'is waiting for an update' : null;
 }
 
 /** A new instance becomes the target of the parent's migration, or of its predecessor's. */
@@ -77,7 +77,7 @@ export function switchOver(
   giveOrder(state, successor, undefined, changes);
   successor.lastMigration = { id: successor.id, phase: 'resumed', pauseMs };
   const pause = pauseMs === undefined ? '' : `, after a pause of ${pauseMs} ms`;
-  changes.event(`instance/${successor.id}`, `continues the machine of ${old.id}${pause}`);
+  changes.event(`instance/${successor.id}`, `resumed the virtual machine of ${old.id}${pause}`);
 }
 
 /** The move has ended without success. */

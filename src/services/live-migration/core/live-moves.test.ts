@@ -109,8 +109,8 @@ test('LM1: a target that has the machine is released only when the source has le
 
 test.each<[string, (site: TestOrchestrator) => void]>([
   ['link cut', (site) => source(site, 'failed', { problem: 'link cut' })],
-  ['its successor was lost', (site) => site.pass(120_000, 'n1', 'n3')],
-  ['n1 is silent', (site) => site.pass(120_000, 'n2', 'n3')],
+  ['its replacement was lost', (site) => site.pass(120_000, 'n1', 'n3')],
+  ['n1 is offline', (site) => site.pass(120_000, 'n2', 'n3')],
   [
     'vm-2 has failed: crashed',
     (site) => {
@@ -119,7 +119,7 @@ test.each<[string, (site: TestOrchestrator) => void]>([
     },
   ],
   [
-    'the nodes do not copy',
+    'the nodes are not copying',
     (site) => {
       source(site, 'left');
       site.pass(MOVE_TIMEOUT_MS + 1_000, ...NODES);
@@ -186,8 +186,8 @@ test('a request that cannot succeed is refused', () => {
   expect(site.request({ type: 'migrateInstance', instance: 'web-3', live: true })).toMatchObject(
     refusal('has no `runtime: vm` in its spec; migrate it without --live'),
   );
-  expect(migrate(site, 'n1')).toMatchObject(refusal('runs there already'));
-  expect(migrate(site, 'n3')).toMatchObject(refusal('moved already'));
+  expect(migrate(site, 'n1')).toMatchObject(refusal('already runs there'));
+  expect(migrate(site, 'n3')).toMatchObject(refusal('already being replaced or moved'));
   expect(migrate(site, 'n3', false)).toMatchObject(refusal('is in a live migration'));
 });
 

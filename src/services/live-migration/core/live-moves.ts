@@ -42,15 +42,15 @@ export function advanceLiveMoves(plan: ServicePlan): void {
 function advance(plan: ServicePlan, old: InstanceRecord, move: RequestedMove): string | null {
   const successor = plan.successors.get(old.id);
   if (move.live === 'requested') {
-    if (!plan.isHere(old)) return `${old.child} is silent`;
-    if (plan.service.migration) return 'the parent moves it';
+    if (!plan.isHere(old)) return `${old.child} is offline`;
+    if (plan.service.migration) return 'the parent is moving it';
     if (!successor && plan.mayPlaceMore) {
       const { child: avoid, generation } = old;
       plan.create(old, { target: move.target, avoid, generation, isLive: true });
     }
     return null;
   }
-  if (!successor || plan.stopped.has(successor.id)) return 'its successor was lost or stopped';
+  if (!successor || plan.stopped.has(successor.id)) return 'its replacement was lost or stopped';
   if (move.live === 'preparing') return prepare(plan, old, successor);
   if (move.live === 'transferring') return transfer(plan, old, successor, move);
   // The guest is at the successor, whether it is ready or not.
@@ -63,9 +63,9 @@ function prepare(plan: ServicePlan, old: InstanceRecord, successor: InstanceReco
     const place = successor.target ? describeTarget(successor.target) : 'another place';
     return `it does not fit at ${place}: ${plan.context.problemOf(successor)}`;
   }
-  if (!plan.isHere(old)) return `${old.child} is silent`;
+  if (!plan.isHere(old)) return `${old.child} is offline`;
   const { state = 'RUNNING' } = plan.context.observations.reportOf(old) ?? {};
-  if (state !== 'RUNNING') return `${old.id} does not run any more`;
+  if (state !== 'RUNNING') return `${old.id} is no longer running`;
   const problem = targetProblem(plan, successor) ?? failureOf(plan, successor);
   if (problem === null && reportOf(plan, successor, successor.id)?.phase === 'waiting')
     plan.decisions.push({ do: 'beginTransfer', instance: old.id });
@@ -87,7 +87,7 @@ function transfer(
     plan.decisions.push({ do: 'switchOver', instance: old.id, pauseMs });
     return null;
   }
-  if (!plan.isHere(old)) return `${old.child} is silent`;
+  if (!plan.isHere(old)) return `${old.child} is offline`;
   if (source?.phase === 'failed') {
     // QEMU at the target also ends when the source gives up.
     const crash = old.migration?.isCancelled ? null : crashOf(plan, successor);
@@ -98,7 +98,7 @@ function transfer(
   // A cluster has replaced one of the two instances, or the source has ended before it connected.
   const isHeard = observations.reportOf(old)?.isUnheard === undefined && plan.mayReport(old);
   const isAbandoned = hasLeft ? target?.phase === 'waiting' : isHeard;
-  if (isAbandoned && isOverdue(move, nowMs)) return 'the nodes do not copy the machine';
+  if (isAbandoned && isOverdue(move, nowMs)) return 'the nodes are not copying the machine';
   return targetProblem(plan, successor);
 }
 
@@ -110,7 +110,7 @@ function targetProblem(plan: ServicePlan, successor: InstanceRecord): string | n
 function crashOf({ context }: ServicePlan, successor: InstanceRecord): string | null {
   const { reason, state } = context.observations.reportOf(successor) ?? {};
   const hasFailed = state === 'FAILED' || successor.child === null;
-  return hasFailed ? `${successor.id} has failed: ${reason ?? 'it has no place'}` : null;
+  return hasFailed ? `${successor.id} has failed: ${reason ?? 'it cannot be placed'}` : null;
 }
 
 /** A report about an earlier migration does not count. */

@@ -59,7 +59,7 @@ export class MigrationReceiver {
     this.#enter('receiving');
     session.once('close', () => {
       this.#sessionEnd.abort();
-      this.#fail('the connection to the source broke');
+      this.#fail('the connection to the source was lost');
     });
     serveTunnel(session, (request) =>
       this.#answer(request).catch((error: unknown) => {

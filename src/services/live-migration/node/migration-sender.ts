@@ -131,7 +131,7 @@ export class MigrationSender {
     this.#session = openSession();
     // The target keeps this stream open.
     const { stream } = await this.#open('offer', { [FACTS]: facts });
-    stream.resume().once('close', () => this.interrupt('the connection to the target broke'));
+    stream.resume().once('close', () => this.interrupt('the connection to the target was lost'));
   }
 
   async #ask(purpose: StreamPurpose, headers = {}): Promise<OpenedStream['headers']> {

@@ -64,7 +64,7 @@ export class NodeMigrations {
     const { identity } = await this.#components.connections();
     const receiver = this.#ends.get(instance);
     if (!(receiver instanceof MigrationReceiver && receiver.isWaiting)) {
-      request.refuse(new CodedError('unavailable', `${instance} does not wait for a machine`));
+      request.refuse(new CodedError('unavailable', `${instance} is not expecting a migration`));
       return;
     }
     await secureAsServer(request.accept(), identity, String(request.headers[KEY])).then(
@@ -110,7 +110,7 @@ export class NodeMigrations {
   /** Resolves to whether the guest runs (LM3). */
   async #end(instance: string): Promise<boolean> {
     const { endMachine, logger, openMachine } = this.#components;
-    await this.#interrupt(instance, 'the orchestrator has ended the migration');
+    await this.#interrupt(instance, 'the orchestrator cancelled the migration');
     let machine: QemuMachine | null = null;
     try {
       machine = await openMachine(instance);
@@ -120,7 +120,7 @@ export class NodeMigrations {
       return hasGuest;
     } catch (error) {
       // If QEMU has ended meanwhile, its runtime reports that.
-      logger.warn({ instance, problem: describeFailure(error) }, 'QEMU does not answer');
+      logger.warn({ instance, problem: describeFailure(error) }, 'QEMU is not responding');
       return true;
     } finally {
       machine?.close();
@@ -138,7 +138,7 @@ export class NodeMigrations {
     const { headers, stream } = await connections
       .openStream({ [INSTANCE]: instance, [MIGRATION]: '1' })
       .catch((error: unknown) => {
-        throw new CodedError('unreachable', `no way to the target: ${describeFailure(error)}`);
+        throw new CodedError('unreachable', `cannot reach the target: ${describeFailure(error)}`);
       });
     return new Tunnel(await secureAsClient(stream, connections.identity, String(headers[KEY])));
   }

@@ -145,11 +145,11 @@ function changeInstance(
     case 'lose':
       if (instance.lost || instance.leaving !== null || instance.child === null) return;
       instance.lost = true;
-      changes.event(`instance/${instance.id}`, `lost: ${instance.child} is silent`, 'warning');
+      changes.event(`instance/${instance.id}`, `lost: ${instance.child} is offline`, 'warning');
       break;
     case 'regain':
       instance.lost = false;
-      changes.event(`instance/${instance.id}`, `is back with ${instance.child}`);
+      changes.event(`instance/${instance.id}`, `is back on ${instance.child}`);
       break;
     case 'giveUpMove':
       giveUpMove(state, instance, decision.problem, changes);
@@ -239,8 +239,8 @@ function giveUpMove(
 function moveProblem(state: OrchestratorState, moved: string, target: MigrationTarget): string {
   const successor = state.successorOf(moved);
   return successor && successor.child !== null
-    ? `${successor.id} does not work on ${successor.child}`
-    : `no place found at ${describeTarget(target)} in time`;
+    ? `${successor.id} failed on ${successor.child}`
+    : `could not be placed at ${describeTarget(target)} in time`;
 }
 
 /** Its child has confirmed that it is gone. */

@@ -223,8 +223,8 @@ export function secretNamed(state: Contents, name: string): SealedSecretSpec | u
 export function explainMissing(user: string, missing: readonly string[]): string {
   const lacksArtifact = missing.some((one) => one.startsWith('artifact '));
   const isForeign = missing.some((one) => / shared ?with/i.test(one));
-  const sending = lacksArtifact ? '; send an artifact with tendril artifact put NAME PATH' : '';
+  const sending = lacksArtifact ? '; upload an artifact with tendril artifact put NAME PATH' : '';
   const advice = isForeign ? '; check the name, and ask its owner to share it' : sending;
-  const problem = isForeign ? 'is not there or not shared' : 'is not there';
-  return `${user} uses what ${problem}: ${missing.join(', ')}${advice}`;
+  const problem = isForeign ? 'does not exist or is not shared' : 'does not exist';
+  return `${user} uses something that ${problem}: ${missing.join(', ')}${advice}`;
 }

@@ -136,5 +136,5 @@ export function explainNoPlace(spec: ServiceSpec): string {
     ...devices.map(([kind, count]) => `${count} device ${kind}`),
     `runtime ${runtime}`,
   ];
-  return reportedReason(`no node has ${needs.join(' and ')}, and matches its placement`);
+  return reportedReason(`no node has ${needs.join(' and ')} and matches its placement`);
 }

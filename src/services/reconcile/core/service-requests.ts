@@ -195,7 +195,7 @@ export const wakeService: RequestHandler<'wakeService'> = (
     return ok({ effect: 'unchanged', name });
   if (wantedInstances(state) >= limits.instances)
     return refuseRequest('limit_reached', `${limits.instances} instances in one orchestrator`);
-  changes.event(`service/${name}`, 'starts an instance, because a user asks for the service');
+  changes.event(`service/${name}`, 'starting an instance because a user requested the service');
   service.replicas = 1;
   service.awaited = { cause: 'demand', near, withinKm: null };
   service.updatedAtMs = atMs;
@@ -215,7 +215,7 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
   if (instance.child === null)
     return refuseRequest(
       'conflict',
-      `instance ${instance.id} has no place yet that it could leave`,
+      `instance ${instance.id} has not been placed yet, so it cannot move`,
     );
   const target: MigrationTarget = { cluster: request.cluster ?? null, node: request.node ?? null };
   if (target.cluster !== null && !state.children.has(target.cluster))
@@ -235,7 +235,7 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
   if (isAnywhere && [placement.node, placement.cluster].includes(instance.child))
     return refuseRequest(
       'conflict',
-      `instance ${instance.id} may run on ${instance.child} only: its service says so in spec.placement`,
+      `instance ${instance.id} may run only on ${instance.child}, according to its service's spec.placement`,
     );
   const isThere =
     [target.cluster, target.node].includes(instance.child) &&
@@ -243,7 +243,7 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
   if (isThere && !request.live) return stayThere(state, instance, changes);
   const obstacle = request.live ? liveMoveObstacle(state, instance, isThere) : null;
   if (obstacle !== null)
-    return refuseRequest('conflict', `instance ${instance.id} cannot move live: it ${obstacle}`);
+    return refuseRequest('conflict', `instance ${instance.id} cannot be live-migrated: it ${obstacle}`);
   if (instance.move?.live || instance.migration)
     return refuseRequest('conflict', `instance ${instance.id} is in a live migration`);
   const live = request.live ? 'requested' : undefined;
@@ -267,7 +267,7 @@ function stayThere(
 ): RequestAnswer {
   if (instance.move === null) return ok({ effect: 'unchanged', name: instance.id });
   if (instance.move.live === 'switched')
-    return refuseRequest('conflict', `the machine of ${instance.id} has moved already`);
+    return refuseRequest('conflict', `the virtual machine of ${instance.id} has already moved`);
   if (instance.move.live === 'transferring') {
     cancelTransfer(state, instance, changes);
     return ok({ effect: 'changed', name: instance.id });

@@ -224,13 +224,13 @@ function listPlaces(instances: readonly InstanceRecord[], context: ViewContext):
   return listed;
 }
 
-const NO_USERS = 'has no users; the next DNS question starts an instance';
+const NO_USERS = 'has no users; the next DNS query starts an instance';
 
 const MISSING_SHOWN = 5;
 
 function canaryReason({ generation, key, promoted, specs }: ServiceRecord): string {
   const isCanary = specs.get(generation)?.update.strategy === 'canary' && promoted !== generation;
   return isCanary
-    ? `waits after its first new instance: tendril promote ${key}, or tendril rollback ${key}`
+    ? `paused after its canary instance: tendril promote ${key}, or tendril rollback ${key}`
     : '';
 }

@@ -83,7 +83,7 @@ export function changeService(
     }
     if (change === 'settings') {
       changeSettings(state, service, spec, changes);
-      changes.event(`service/${service.key}`, 'settings changed: its instances go on');
+      changes.event(`service/${service.key}`, 'settings changed: its instances keep running');
     } else service.specs.set(service.generation, spec);
   }
   dropUnusedSpecs(state, service);

@@ -12,7 +12,7 @@ interface RollbackFlags extends WaitFlags {
 /** The new version has the program of an earlier one, which the user may not have named. */
 async function returnMessage(client: ApiClient, service: string): Promise<string> {
   const present = (await client.versions(service)).find(({ isPresent }) => isPresent);
-  return `returns to ${present?.change.replace(/^as /, '') ?? 'an earlier version'}`;
+  return `rolling back to ${present?.change.replace(/^as /, '') ?? 'an earlier version'}`;
 }
 
 export function register(program: Command, shell: Shell): void {

@@ -30,7 +30,7 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
   if (changeOf(present, specOf(service, target)) === 'none')
     return ok({ effect: 'unchanged', name });
   returnTo(state, service, { target, cause: 'rollback', atMs }, changes);
-  changes.event(`service/${name}`, `returns to version ${target.generation}`);
+  changes.event(`service/${name}`, `rolling back to version ${target.generation}`);
   return ok({ effect: 'changed', name });
 };
 
@@ -62,7 +62,7 @@ export const promoteService: RequestHandler<'promoteService'> = (state, { name }
     .instancesOf(name)
     .some((instance) => instance.leaving === null && instance.generation !== generation);
   if (update.strategy !== 'canary' || !isUpdating)
-    return refuseRequest('conflict', `service ${name} has no canary that waits`);
+    return refuseRequest('conflict', `service ${name} has no pending canary`);
   if (promoted === generation) return ok({ effect: 'unchanged', name });
   service.promoted = generation;
   changes.changedServices.add(name);

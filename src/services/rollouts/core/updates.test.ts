@@ -248,10 +248,10 @@ test('a refusal counts once, however often it is looked at', () => {
   const { observations } = site.core.viewContext(site.nowMs);
   const [instance] = site.core.state.instances.values();
   if (!instance) throw new Error('no instance');
-  observations.refused(instance, 'n1', 'no room', site.nowMs);
+  observations.refused(instance, 'n1', 'no capacity', site.nowMs);
   const [first] = observations.refusalsOf('web-1', site.nowMs);
-  observations.refused(instance, 'n1', 'no room', site.nowMs + 1);
+  observations.refused(instance, 'n1', 'no capacity', site.nowMs + 1);
   expect(observations.refusalsOf('web-1', site.nowMs)).toEqual([first]);
-  site.report('n1', [reportOf('web-1', 'REFUSED', 'no room')]);
+  site.report('n1', [reportOf('web-1', 'REFUSED', 'no capacity')]);
   expect(site.states()).toEqual({ 'web-1': 'REQUESTED' });
 });

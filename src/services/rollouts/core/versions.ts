@@ -151,7 +151,7 @@ export function applyVerdict(
   const said = `version ${version.generation} failed: ${decision.reason}`;
   changes.event(
     `service/${service.key}`,
-    `${said}; returns to version ${target.generation}`,
+    `${said}; rolling back to version ${target.generation}`,
     'warning',
   );
   returnTo(state, service, { target, cause: 'failure', atMs }, changes);

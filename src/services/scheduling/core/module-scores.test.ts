@@ -162,7 +162,7 @@ test('PM3, PM4: placements wait once for a module that hangs, and one event says
   site.answer(scoring({ n1: 1 }));
   expect(site.moduleEvents).toEqual([
     'did not respond within 2 s; the built-in policy decides',
-    'answers again',
+    'is responding again',
   ]);
   site.request(web({ replicas: 10 }));
   site.answerAll(scoring({ n1: 1 }));

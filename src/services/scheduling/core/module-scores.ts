@@ -186,7 +186,7 @@ export class ModuleScores {
     this.#outage = null;
     if (this.#warnedAtMs.size === 0) return;
     this.#warnedAtMs.clear();
-    this.#context.addEvent({ level: 'info', subject: SUBJECT, message: 'answers again' });
+    this.#context.addEvent({ level: 'info', subject: SUBJECT, message: 'is responding again' });
   }
 
   /** PM4. */

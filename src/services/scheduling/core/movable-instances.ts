@@ -70,7 +70,7 @@ function reasonToStay(
       return 'is being updated';
     if (instances.length !== service.replicas || !instances.every(isSettled))
       return 'has instances that are not ready';
-    if (presentVersion(service)?.outcome === 'open') return 'has a version that is not proven yet';
+    if (presentVersion(service)?.outcome === 'open') return 'has a version that is not yet stable';
   }
   return null;
 }

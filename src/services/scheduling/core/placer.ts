@@ -335,7 +335,7 @@ export class Placer {
     if (refusals.length === 0 && avoid === null) return distant;
     const exclude = new Map(distant);
     for (const { child, reason } of refusals) exclude.set(child, `refused it: ${reason}`);
-    if (avoid !== null) exclude.set(avoid, 'is the place that it leaves');
+    if (avoid !== null) exclude.set(avoid, 'is being vacated');
     return exclude;
   }
 

@@ -63,7 +63,7 @@ test.each([
   [`return { ['n'.repeat(2 ** 21)]: 1 }`, 'wrote more than 1 MiB', true],
   [
     `(await import('node:fs')).writeSync(3, 'x\\n')`,
-    'wrote to the descriptor of its answers',
+    'wrote to the file descriptor reserved for its results',
     true,
   ],
   ['process.exit(3)', 'exited with code 3', true],

@@ -123,7 +123,7 @@ async function request(to: PolicyProcess, value: unknown): Promise<Result<Module
   if (!line.ok) return line;
   const reply = replySchema.safeParse(parseJson(line.value));
   if (reply.success) return ok(reply.data);
-  const problem = 'wrote to the descriptor of its answers';
+  const problem = 'wrote to the file descriptor reserved for its results';
   to.end(problem);
   return refused(problem);
 }

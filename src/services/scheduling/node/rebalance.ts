@@ -31,7 +31,7 @@ export async function makeRebalancePlan(
     // The first answer includes the start of the process.
     deadlineMs ??= clock.elapsedMs() + limits.rebalanceTimeoutMs;
     if (clock.elapsedMs() > deadlineMs)
-      return refuse('the policy module needs too long; name one service, or allow fewer moves');
+      return refuse('the policy module is too slow; specify one service, or allow fewer moves');
     step = planner.next(answer.value);
   }
   return ok({ ...step.value, skipped: survey.value.skipped });

@@ -75,7 +75,7 @@ function nearestPublished(
   const destination = minBy(published, ({ position }) =>
     user.position && position ? distanceKm(user.position, position) : Number.MAX_VALUE,
   );
-  return destination && { destination, why: 'published port: the user reaches no instance' };
+  return destination && { destination, why: 'published port: the user cannot reach any instance directly' };
 }
 
 function movedTo(

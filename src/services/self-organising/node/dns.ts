@@ -46,7 +46,7 @@ export function createDns(
   return {
     start: async () => {
       const port = await server.open();
-      logger.info({ zone, port }, 'answers DNS questions');
+      logger.info({ zone, port }, 'answering DNS queries');
     },
     stop: () => server.close(),
   };

@@ -14,12 +14,12 @@ export async function openLatencyProbe(): Promise<OpenedProbe> {
     const { EbpfLatencyProbe } = await import('../../../adapters/ebpf/ebpf-probe.ts');
     return { probe: EbpfLatencyProbe.open(), detail: 'eBPF' };
   } catch (error) {
-    const refusal = `eBPF is not possible: ${(error as Error).message}`;
+    const refusal = `eBPF is unavailable: ${(error as Error).message}`;
     const { SsLatencyProbe } = await import('../../../adapters/ss/ss-probe.ts');
     try {
       return { probe: await SsLatencyProbe.open(), detail: `ss, because ${refusal}` };
     } catch (other) {
-      const reason = `${refusal}; nor is ss: ${(other as Error).message}`;
+      const reason = `${refusal}; ss is also unavailable: ${(other as Error).message}`;
       throw new CodedError('users_unmeasurable', reason, [], other);
     }
   }

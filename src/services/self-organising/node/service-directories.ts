@@ -83,7 +83,7 @@ export class ServiceDirectories {
     if (waiting >= limits.dnsWaitingPerService) {
       const known = this.#known.get(service);
       if (known) return known.directory;
-      throw new CodedError('limit_reached', `questions that wait for service ${service}`);
+      throw new CodedError('limit_reached', `too many pending DNS queries for service ${service}`);
     }
     this.#waiting.set(service, waiting + 1);
     try {

@@ -70,7 +70,7 @@ test('neither a writer nor its reader leaves for a migration, a drain or a lost 
   site.pass(20_000, ...NODES);
   site.pass(120_000, ...NODES.filter((name) => name !== home));
   expect(childrenOf(site)).toEqual([home, home]);
-  expect(site.view('db-1').reason).toContain(`waits for ${home}, which has its folder /srv/db`);
+  expect(site.view('db-1').reason).toContain(`waiting for ${home}, which has its folder /srv/db`);
 });
 
 const SHARING = [
@@ -121,13 +121,13 @@ test('a service waits for the node with the folder, and says why', () => {
   const [first, second] = [homeOf(site, 'a'), homeOf(site, 'b')];
   site.request(service('c', ['/srv/a:ro', '/srv/b:ro']));
   expect(site.view('c-3').reason).toContain(
-    `waits for ${first}, which has the folder /srv/a, but /srv/b is on ${second}`,
+    `waiting for ${first}, which has the folder /srv/a, but /srv/b is on ${second}`,
   );
   site.pass(120_000, ...NODES.filter((name) => name !== first));
   site.request(service('d', ['/srv/a']));
   expect(site.view('d-4')).toMatchObject({
     child: null,
-    reason: `waits for ${first}, which has the folder /srv/a, but is not connected`,
+    reason: `waiting for ${first}, which has the folder /srv/a, but is not connected`,
   });
 });
 

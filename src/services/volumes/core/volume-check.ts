@@ -43,7 +43,7 @@ export function checkVolume(
 function describeProblem({ folder, id }: VolumeOnDisk): string {
   if (folder === 'absent') return 'is gone';
   if (folder === 'replaced') return 'was replaced by an empty folder';
-  return id === null ? 'has no id file beside it' : 'belongs to another volume';
+  return id === null ? 'has no id file next to it' : 'belongs to another volume';
 }
 
 /**

@@ -178,7 +178,7 @@ test.each(['connects', 'is cordoned'])(
     site.request(db());
     site.pass(60_000, 'n1');
     const [id = ''] = site.core.state.instances.keys();
-    expect(site.view(id).reason).toMatch(/^waits for n2, which may have its volume data/);
+    expect(site.view(id).reason).toMatch(/^waiting for n2, which may have its volume data/);
     if (end === 'connects') {
       site.hello('n2');
       report(site, 'n2', data(X, 'present'));
@@ -216,7 +216,7 @@ describe('containers without a declared volume', () => {
     site.request(request);
     site.pass(60_000, 'n1');
     const [id = ''] = site.core.state.instances.keys();
-    expect(site.view(id).reason).toMatch(/^waits for n2, which may have its/);
+    expect(site.view(id).reason).toMatch(/^waiting for n2, which may have its/);
     site.hello('n2');
     report(site, 'n2', reported);
     expect(site.view(id).child).toBe('n2');

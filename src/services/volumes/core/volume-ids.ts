@@ -218,7 +218,7 @@ function markLost(
   );
   setRecords(state, child, records, changes);
   for (const name of new Set(lost.map((record) => record.name)))
-    changes.event(`volume/${name}`, `its loss on ${child} is accepted`, 'warning');
+    changes.event(`volume/${name}`, `its loss on ${child} was accepted`, 'warning');
 }
 
 /**
@@ -338,7 +338,7 @@ export function findAwaitedVolumes(
   const [absent] = findAbsent(state, service);
   if (absent !== undefined) {
     const wayOut = describeWayOut(service.service, absent);
-    const detail = `had its volume ${absent}, but finds it on no node; ${wayOut}`;
+    const detail = `had its volume ${absent}, but no node has it now; ${wayOut}`;
     return { child: state.name, kind: WAITS_FOR_VOLUMES, detail };
   }
   const hasOwnChild = place !== undefined && place !== OWN_NODES;

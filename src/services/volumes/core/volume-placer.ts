@@ -84,10 +84,10 @@ export class VolumePlacer {
     const exclude = new Map(refusing);
     for (const { kind, name } of candidates) {
       const user = userAt(name, kind, spec);
-      if (user !== null) exclude.set(name, `has ${user}, which uses the same volumes`);
+      if (user !== null) exclude.set(name, `still runs ${user}, which uses the same volumes`);
       const volume = deletingVolume(this.#state, owner, spec, name);
       if (volume !== null)
-        exclude.set(name, `has begun to delete it; to finish: tendril delete volume ${volume}`);
+        exclude.set(name, `has started deleting it; to finish: tendril delete volume ${volume}`);
     }
     const homes =
       keepers.length > 0

@@ -52,7 +52,7 @@ test('a lost node is waited for', () => {
   expect(places(site)).toEqual({ 'db-1': home });
   expect(site.view('db-1')).toMatchObject({
     state: 'LOST',
-    reason: `waits for ${home}, which has its volume data, but has been silent for 120 s`,
+    reason: `waiting for ${home}, which has its volume data, but has been offline for 120 s`,
   });
   site.request(db({ env: { VERSION: '2' } }));
   site.pass(5_000, ...others);
@@ -89,7 +89,7 @@ test('a deleted service finds its volumes when it is applied again', () => {
   site.pass(5_000, ...NODES);
   expect(site.view('db-2')).toMatchObject({
     child: null,
-    reason: `waits for ${home}, which has its volume data, but is cordoned`,
+    reason: `waiting for ${home}, which has its volume data, but is cordoned`,
   });
   expect(others.flatMap((name) => site.on(name))).toEqual([]);
   site.request({ type: 'cordonChild', child: home, cordoned: false });
@@ -135,7 +135,7 @@ test('a node that refuses its first instance has no data, a later refusal change
   site.report(second, [reportOf('db-1', 'REFUSED', 'no such program')]);
   expect(site.view('db-1')).toMatchObject({
     child: null,
-    reason: `waits for ${second}, which has its volume data, but refused it: no such program`,
+    reason: `waiting for ${second}, which has its volume data, but refused it: no such program`,
   });
 });
 

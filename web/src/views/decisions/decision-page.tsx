@@ -82,7 +82,7 @@ function candidateColumns(
       cell: (one) => one.score.toFixed(3),
     },
     {
-      title: 'Load with it',
+      title: 'Load after',
       width: '7.5rem',
       value: ({ load }) => load,
       cell: ({ load }) => <Meter ratio={load}>{readablePercent(load)}</Meter>,

@@ -79,7 +79,7 @@ export function NodesView() {
 export function NoNodes() {
   return (
     <Empty title="No nodes yet">
-      <code>tendril token create --role worker</code> prints the command with which a machine joins.
+      <code>tendril token create --role worker</code> prints the command for joining a machine.
     </Empty>
   );
 }

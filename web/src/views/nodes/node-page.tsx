@@ -35,7 +35,7 @@ export function NodePage({ name }: { readonly name: string }) {
     >
       {!isConnected(node) && (
         <Notice health={condition.health} title="The node is not connected">
-          Check that tendril runs there, and that it reaches this orchestrator:{' '}
+          Check that tendril is running there and can reach this orchestrator:{' '}
           <code>tendril doctor</code>
         </Notice>
       )}
@@ -73,6 +73,6 @@ function factsOf(node: ChildView) {
     'Round trip': roundTripMs !== undefined && `${Math.round(roundTripMs)} ms`,
     Version: software,
     Age: <Age sinceMs={registeredAtMs} />,
-    'Silent for': !isConnected(node) && lastHeardMs !== null && <Age sinceMs={lastHeardMs} />,
+    'Offline for': !isConnected(node) && lastHeardMs !== null && <Age sinceMs={lastHeardMs} />,
   };
 }

@@ -42,7 +42,7 @@ export function findProblems(sources: ProblemSources): OpenProblem[] {
       .filter(({ cluster }) => ready.has(cluster) || cluster.includes('/'))
       .map(({ cluster, reason }) => ({
         health: 'warning' as const,
-        title: `Cluster ${cluster} does not answer`,
+        title: `Cluster ${cluster} is not responding`,
         detail: reason,
         href: clusterHref(cluster),
       })),
@@ -84,6 +84,6 @@ function childProblem(child: ChildView): OpenProblem | [] {
   const subject = `${kind === 'node' ? 'Node' : 'Cluster'} ${name}`;
   const link = kind === 'node' ? nodeHref(name) : clusterHref(name);
   return state === 'ready'
-    ? { health, title: `${subject} has a full disk`, detail: 'Make room on it.', href: link }
+    ? { health, title: `${subject} has a full disk`, detail: 'Free some disk space.', href: link }
     : { health, title: `${subject} is ${state}`, detail: NO_CONNECTION, href: link };
 }

@@ -41,7 +41,7 @@ export function Tree({ clusters, nodes }: TreeProps) {
           ))}
         </ul>
       </div>
-      <div class="legend">Bars show the CPU capacity, and its reserved part.</div>
+      <div class="legend">Bars show CPU capacity and how much of it is reserved.</div>
     </div>
   );
 }

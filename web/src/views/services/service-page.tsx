@@ -89,12 +89,12 @@ function ServiceNotices({ service, instances }: ServiceNoticesProps) {
         <Notice health={isAmiss ? 'warning' : health} title={reason} />
       )}
       {failedUpdate && (
-        <Notice health="bad" title={`Version ${failedUpdate.generation} has failed`}>
-          {failedUpdate.reason}. The service has returned to the version before.
+        <Notice health="bad" title={`Version ${failedUpdate.generation} failed`}>
+          {failedUpdate.reason}. The service was rolled back to the previous version.
         </Notice>
       )}
       {owner === 'parent' && (
-        <Notice health="idle" title="This service is an instance of the parent">
+        <Notice health="idle" title="This service is managed by the parent">
           Change it there
           {clusterPath.value.length > 0 && (
             <>
@@ -123,8 +123,8 @@ function factsOf({
     Version: generation,
     Runtime: runtimesOf(spec),
     Image: spec.runtime === 'container' && spec.image,
-    'CPU of each': readableCpu(cpu * 1000),
-    'Memory of each': memory !== undefined && readableBytes(memory),
+    'CPU per instance': readableCpu(cpu * 1000),
+    'Memory per instance': memory !== undefined && readableBytes(memory),
     'Published at': openPorts?.map((port) => formatEndpoint(port)).join(', '),
     Labels: formatLabels(labels),
     Age: <Age sinceMs={createdAtMs} />,

@@ -43,7 +43,7 @@ export function SiteTable({ instances }: { readonly instances: readonly Instance
       rows={groupInstances(instances, siteOf)}
       columns={COLUMNS}
       keyOf={({ key }) => key ?? '/'}
-      empty={<Empty title="It runs nowhere" />}
+      empty={<Empty title="Not running anywhere" />}
     />
   );
 }

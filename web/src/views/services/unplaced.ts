@@ -4,20 +4,20 @@ import type { InstanceView, RefusalView } from '../../../../src/core/model/views
 import type { PlacementRefusalKind } from '../../../../src/core/placement/constraints.ts';
 
 const ADVICE: Partial<Record<PlacementRefusalKind, string>> = {
-  not_connected: 'Check that tendril runs there and can reach its parent.',
+  not_connected: 'Check that tendril is running there and can reach its parent.',
   cordoned: 'Uncordon it on its page.',
   cluster: 'Correct placement.cluster in the manifest.',
   node: 'Correct placement.node in the manifest.',
   no_nodes: 'Add a node to it.',
   software: 'Upgrade it: tendril upgrade.',
-  host_port: 'Choose another hostPort, or stop the service that has this port.',
+  host_port: 'Choose another hostPort, or stop the service that uses this port.',
   architecture: 'Add such a node, or change placement in the manifest.',
-  runtime: 'Install the runtime there. tendril doctor says what is missing.',
+  runtime: 'Install the runtime there. tendril doctor shows what is missing.',
   labels: 'Label a node with tendril node label, or change placement.labels in the manifest.',
   location: 'Add a node nearby, or change placement in the manifest.',
   area: 'Add a node in this area, or change placement in the manifest.',
   combination: 'Remove one of these conditions from the manifest.',
-  devices: 'Plug such a device into a node, or stop the instance that has it.',
+  devices: 'Plug such a device into a node, or stop the instance that uses it.',
   resources: 'Lower resources in the manifest, stop other instances, or add a larger node.',
 };
 

@@ -39,7 +39,7 @@ export function UserMap({ users, instances }: UserMapProps) {
   if (marks.length === 0)
     return (
       <Empty title="No instance has a position">
-        Give nodes one: <code>tendril up --position LAT,LON</code>
+        Set a node's position: <code>tendril up --position LAT,LON</code>
       </Empty>
     );
   const areas = areasOf(users.grid);

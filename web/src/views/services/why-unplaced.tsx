@@ -55,7 +55,7 @@ function Explanation({ instance }: { readonly instance: InstanceView }) {
   return (
     <div class="explanation">
       <p>
-        <a href={href('instances', id)}>{id}</a> has waited for <Age sinceMs={sinceMs} />
+        <a href={href('instances', id)}>{id}</a> has been waiting for <Age sinceMs={sinceMs} />
         {refusals.length === 0 && `: ${reason}`}. It starts as soon as a node can take it.
       </p>
       {groupRefusals(refusals).map((group) => (
@@ -88,7 +88,7 @@ function Refusals({ advice, refusals }: RefusalGroup) {
         {refusals.slice(0, REFUSALS_SHOWN).map(({ child, detail }) => (
           <li key={child}>
             <a href={hrefOf(child)}>{child}</a>{' '}
-            {detail.replace(/^needs /, 'has no room: the instance needs ')}
+            {detail.replace(/^needs /, 'has no capacity: the instance needs ')}
           </li>
         ))}
         {more > 0 && <li>and {more.toLocaleString('en')} more</li>}

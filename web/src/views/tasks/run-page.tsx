@@ -52,7 +52,7 @@ export function RunPage({ name: id }: { readonly name: string }) {
   };
   const cancel = endedAtMs === null && may('tasks.write', namespaceOfId(id)) && (
     <ActionButton verb="Cancel run" subject={id} action={cancelRun(id)}>
-      <p>The run ends, and its processes stop.</p>
+      <p>The run is cancelled and its processes are stopped.</p>
     </ActionButton>
   );
   return (

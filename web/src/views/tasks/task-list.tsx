@@ -69,7 +69,7 @@ export function TaskList() {
             keyOf={({ name }) => name}
             empty={
               queues ? (
-                <Empty title="No declared queues">Runs start in their order of arrival.</Empty>
+                <Empty title="No declared queues">Runs start in order of arrival.</Empty>
               ) : (
                 <Loading />
               )

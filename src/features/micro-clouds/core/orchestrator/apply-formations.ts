@@ -136,7 +136,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
       context,
       topology,
       `topology/${topology}`,
-      `replaces ${nodes.join(', ')}: removed, or gone too long`,
+      `replaces ${nodes.join(', ')}: removed, or offline for too long`,
     );
   },
 
@@ -205,11 +205,11 @@ function findConflict(
     holder !== undefined && (holder === topology || others.includes(holder));
   for (const { members, name } of clusters) {
     if (!isOwn(formations.clusters.get(name)?.topology) && state.children.has(name))
-      return `there is a node or cluster ${name} already`;
+      return `a node or cluster named ${name} already exists`;
     for (const { node, publicKeyFingerprint } of members) {
       const record = state.children.get(node)?.record;
       if (!record?.isFree || record.publicKeyFingerprint !== publicKeyFingerprint)
-        return `${node} is not in the pool any more`;
+        return `${node} is no longer in the pool`;
       const holder = formations.holderOf(node);
       if (holder !== null && !isOwn(holder.topology))
         return `${node} belongs to ${holder.cluster} of the topology ${holder.topology}`;
@@ -322,10 +322,10 @@ function describeChange(
   const [gets, loses] = [nodesOnlyIn(now, before), nodesOnlyIn(before, now)];
   const parts = [
     gets.length > 0 ? `gets ${gets.join(', ')}` : '',
-    loses.length > 0 ? `gives up ${loses.join(', ')}` : '',
+    loses.length > 0 ? `releases ${loses.join(', ')}` : '',
   ].filter((part) => part !== '');
   if (parts.length > 0) return parts.join(' and ');
-  return isEqual(before, now) ? 'tries again' : 'gets other settings';
+  return isEqual(before, now) ? 'retrying' : 'gets new settings';
 }
 
 function nodesOnlyIn(

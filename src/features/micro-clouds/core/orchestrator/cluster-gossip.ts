@@ -120,7 +120,7 @@ export class ClusterGossip {
     if (isAlive)
       this.#context.addEvent({
         ...{ level: 'warning', subject: `node/${member}` },
-        message: 'is connected, but the other members do not reach it over UDP',
+        message: 'is connected, but the other members cannot reach it over UDP',
       });
   }
 }

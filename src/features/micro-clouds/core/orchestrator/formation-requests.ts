@@ -26,11 +26,11 @@ export const foundCluster: RequestHandler<'foundCluster'> = (
   const formation = cluster?.formation;
   // Its members may have changed since the founder was told.
   if (!cluster || formation?.firstNumber !== number || formation.founder !== node)
-    return refuseRequest('conflict', `${node} is not to found a cluster by formation ${number}`);
+    return refuseRequest('conflict', `${node} is not the designated founder of formation ${number}`);
   const { cluster: name, meetingPoint } = formation;
   if (meetingPoint?.caFingerprint === caFingerprint) return ok({ effect: 'unchanged', name });
   if (meetingPoint !== undefined)
-    return refuseRequest('conflict', `${name} has another certificate authority already`);
+    return refuseRequest('conflict', `${name} already has a different certificate authority`);
   const known = state.children.get(name)?.record;
   if (known && known.publicKeyFingerprint !== publicKeyFingerprint)
     return refuseRequest('name_taken', name);
@@ -55,7 +55,7 @@ export const reportFormationProblem: RequestHandler<'reportFormationProblem'> = 
   const reason = reportedReason(said);
   const cluster = state.formations.clusterOf(node);
   if (cluster?.formation.number !== number)
-    return refuseRequest('conflict', `formation ${number} does not apply to ${node} any more`);
+    return refuseRequest('conflict', `formation ${number} no longer applies to ${node}`);
   const { cluster: name } = cluster.formation;
   if (cluster.problems.some((problem) => problem.node === node && problem.reason === reason))
     return ok({ effect: 'unchanged', name });
@@ -91,14 +91,14 @@ export const orphanTopology: RequestHandler<'orphanTopology'> = (
   if (!goal) return refuseRequest('not_found', `topology ${name}`);
   if (goal.orphanedAtMs !== undefined) return ok({ effect: 'unchanged', name });
   if (last && isOpen(last))
-    return refuseRequest('conflict', `operation ${last.id} is changing ${name}; wait for its end`);
+    return refuseRequest('conflict', `operation ${last.id} is changing ${name}; wait for it to finish`);
   if (goal.beforeCanary)
     return refuseRequest('conflict', `${name} has canaries; promote or revert them first`);
   if (goal.clusters.length === 0)
     return refuseRequest('conflict', `${name} has no clusters; delete it without --orphan`);
   formations.putGoal(name, { ...goal, orphanedAtMs: atMs });
   changes.changedResources.add(`Topology/${name}`);
-  changes.event(`topology/${name}`, 'is deleted, and its clusters go on');
+  changes.event(`topology/${name}`, 'was deleted; its clusters keep running');
   return ok({ effect: 'deleted', name });
 };
 
@@ -113,9 +113,9 @@ function endCanary(
   const last = state.formations.operationOf(name);
   if (!present) return refuseRequest('not_found', `topology ${name}`);
   if (last && isOpen(last))
-    return refuseRequest('conflict', `operation ${last.id} is changing ${name}; wait for its end`);
+    return refuseRequest('conflict', `operation ${last.id} is changing ${name}; wait for it to finish`);
   if (beforeCanary === null)
-    return refuseRequest('conflict', `topology ${name} has no canaries that wait`);
+    return refuseRequest('conflict', `topology ${name} has no pending canaries`);
   beginOperation(context, { action, topology: name }, present);
   if (action === 'revert') state.putResource(beforeCanary.resource);
   return ok({ effect: 'changed', name } as const);

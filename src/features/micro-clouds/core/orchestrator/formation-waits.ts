@@ -27,9 +27,9 @@ function explainCluster(
   const [instance] = context.state.instancesOn(cluster);
   if (context.state.children.get(cluster)?.draining && instance && hasWork(context, cluster)) {
     const name = describeInstance(instance.id, topology);
-    return `${name} has to find another place before ${cluster} can end${hintToStop(context, topology)}`;
+    return `${name} must move elsewhere before ${cluster} can be dissolved${hintToStop(context, topology)}`;
   }
-  if (members.length === 0) return `${cluster} has not ended`;
+  if (members.length === 0) return `${cluster} has not been dissolved yet`;
   if (isSettled) return '';
   if (problems.length > 0)
     return `${cluster}: ${problems.map(({ node, reason }) => `${node}: ${reason}`).join('; ')}`;
@@ -51,7 +51,7 @@ function describeInstance(id: string, topology: string): string {
 /** Only a topology that is deleted can stop its work instead. */
 function hintToStop({ state }: FormationView, topology: string): string {
   return state.formations.operationOf(topology)?.action === 'dissolve'
-    ? `, or it stops: tendril delete topology ${topology} --stop`
+    ? `, or stop it: tendril delete topology ${topology} --stop`
     : '';
 }
 
@@ -59,5 +59,5 @@ function explainNode({ observations, state }: FormationView, node: string, name:
   const present = state.formations.clusterOf(node)?.formation.cluster;
   if (present === name) return '';
   if (present !== undefined) return `${name} lacks ${node}, which is still in ${present}`;
-  return observations.hasSession(node) ? '' : `${name} lacks ${node}, which is not at home`;
+  return observations.hasSession(node) ? '' : `${name} lacks ${node}, which has not returned to the pool`;
 }

@@ -369,5 +369,5 @@ test.each([
   site.request(web({ replicas: 1 }, service));
   site.request({ type: 'drainChild', child: 'milan-north-m1', draining: true });
   const reason = explainWait(site.core.viewContext(site.nowMs), 'milan');
-  expect(reason).toContain(`${name} has to find another place`);
+  expect(reason).toContain(`${name} must move elsewhere`);
 });

@@ -13,7 +13,7 @@ test('a free node gets no instance, also not of a service for each node', () => 
   site.request(web({ replicas: 1 }));
   expect(site.view('web-1')).toMatchObject({
     child: null,
-    reason: 'there are only free nodes, which get no work',
+    reason: 'there are only free nodes, which run no workloads',
   });
   site.node('n1');
   site.step({ type: 'timePassed' });

@@ -34,9 +34,9 @@ export function whyInQueue(
     (one) => one.queue === queue && one.state === 'IN_PROGRESS' && one.action !== 'dissolve',
   );
   if (running.length >= maxWorkers)
-    return `waits in the queue ${queue}, where ${running.length} operations run`;
+    return `waiting in the queue ${queue}, where ${running.length} operations are running`;
   return tokensOf(state, queue, nowMs) < 1
-    ? `waits in the queue ${queue}, where one more operation can begin soon`
+    ? `waiting in the queue ${queue}, where another operation can start soon`
     : null;
 }
 

@@ -154,7 +154,7 @@ function measureCluster(
     return refused(`operation ${operation.id} is changing ${topology}`);
   if (count === undefined) return refused(`there is no cluster ${path} that selects nodes`);
   const { beforeCanary, orphanedAtMs } = formations.goals.get(topology) ?? {};
-  if (beforeCanary) return refused(`${topology} has canaries that wait`);
+  if (beforeCanary) return refused(`${topology} has pending canaries`);
   if (orphanedAtMs !== undefined) return refused(`${topology} was deleted without its clusters`);
   const unsettled = formations.clustersOf(topology).find(({ isSettled }) => !isSettled);
   if (unsettled) return refused(`${unsettled.formation.cluster} is not complete`);

@@ -72,7 +72,7 @@ function reasonToWait(context: ViewContext, run: TaskRun): string | null {
   if (taskChildren(context, () => 0).some((child) => mayAccept(child, demand)))
     return explainQuotaWait(quotaLookup(context.state), one, demand.need);
   const needs = [...(rules.select ? [rules.select] : []), ...devicesOf(demand)];
-  return `no node is connected that has ${[...needs, `the runtime ${demand.runtime}`].join(' and ')}`;
+  return `no connected node has ${[...needs, `the runtime ${demand.runtime}`].join(' and ')}`;
 }
 
 function devicesOf({ need }: TaskDemand): string[] {
@@ -135,7 +135,7 @@ function causeToGiveUp(
 ): Pick<Extract<TaskStep, { do: 'giveUp' }>, 'outcome' | 'reason'> | null {
   const { place } = demand;
   if (place && areChildrenKnown && !names.has(place)) {
-    const what = state.children.has(place) ? 'has been silent for too long' : 'was removed';
+    const what = state.children.has(place) ? 'has been offline for too long' : 'was removed';
     return { outcome: 'refused', reason: `${place} ${what}` };
   }
   if (!areChildrenKnown) return null;
@@ -153,7 +153,7 @@ function causeToGiveUp(
   // Only this cluster can run what is bound to a place in it, or what it has begun.
   const mayReturn = part.attempt === 0 && place === undefined && isParentConnected;
   return mayReturn && nowMs - run.createdAtMs > RETURN_AFTER_MS
-    ? { outcome: 'returned', reason: 'no room' }
+    ? { outcome: 'returned', reason: 'no capacity' }
     : null;
 }
 

@@ -38,7 +38,7 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
   if (tasks.open + added.length > limits.taskRuns)
     return refuseRequest(
       'limit_reached',
-      `${limits.taskRuns} runs that have not ended; ${tasks.open} are there already`,
+      `${limits.taskRuns} unfinished runs; there are already ${tasks.open}`,
     );
   const prepared: NewRun[] = [];
   let parts = tasks.waiting.size;
@@ -50,7 +50,7 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
     parts += typeof parallel === 'number' ? parallel : 1;
   }
   if (parts > limits.taskRuns)
-    return refuseRequest('limit_reached', `${limits.taskRuns} parts of runs that wait`);
+    return refuseRequest('limit_reached', `${limits.taskRuns} queued run parts`);
   for (const run of prepared) tasks.add(run, atMs, changes.tasks);
   noteTasks(prepared, changes);
   return ok({ effect: 'created', name });
@@ -88,7 +88,7 @@ export function startScheduled(
   const { overlap } = declared.schedule;
   const open = overlap === 'queue' ? [] : state.tasks.openRunsOf(name);
   if (open.length > 0 && overlap === 'skip') {
-    changes.event(`task/${name}`, 'not started: its last run has not ended', 'warning');
+    changes.event(`task/${name}`, 'not started: its previous run has not finished', 'warning');
     return;
   }
   for (const run of open) state.tasks.cancel(run, atMs, changes.tasks);
@@ -192,7 +192,7 @@ export function findQueueRefusal(
   }
   for (const [namespace, parts] of added)
     if (state.tasks.waiting.countIn(namespace) + parts > limits.quotaWaitingParts) {
-      const what = `${limits.quotaWaitingParts} parts of runs that wait in namespace ${namespace}`;
+      const what = `${limits.quotaWaitingParts} queued run parts in namespace ${namespace}`;
       return { code: 'limit_reached', what, details: [] };
     }
   return null;

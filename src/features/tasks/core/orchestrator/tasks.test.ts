@@ -269,7 +269,7 @@ describe('tasks', () => {
       parts: [
         { node: 'n1', state: 'SUCCEEDED' },
         { node: 'n2', state: 'FAILED', exitCode: 2 },
-        { node: 'n3', state: 'CANCELLED', reason: 'not run, because n2 has failed' },
+        { node: 'n3', state: 'CANCELLED', reason: 'not run, because n2 failed' },
       ],
     });
   });

@@ -12,7 +12,7 @@ it.each([
   ['0 3 1 13 *', 'the month "13"'],
   ['0 3 * * FOO', 'the day of the week "FOO"'],
   ['0 0 3 * * *', 'got 6'],
-  ['0 3 31 2 *', 'never comes'],
+  ['0 3 31 2 *', 'never matches'],
 ])('names what is wrong in %s', (cron, said) => {
   expect(problem(cron)).toEqual({
     field: 'spec.schedule.cron',

@@ -31,5 +31,5 @@ function lineProblem(cron: string, hasStart: (cron: string) => boolean): string 
   for (const [at, { name, values }] of FIELDS.entries())
     if (!hasStart(parts.map((part, index) => (index === at ? part : '*')).join(' ')))
       return `the ${name} "${parts[at]}" is not valid; expected ${values}, as a value, list, range or step`;
-  return `"${cron}" never comes: no such day exists in this month`;
+  return `"${cron}" never matches: no such day exists in this month`;
 }

@@ -56,7 +56,7 @@ function findProblem(state: OrchestratorState, policy: string, path: string): st
   const found = clusters.find((cluster) => cluster.path === path);
   if (!found) return `there is no ${path}, but ${clusters.map((one) => one.path).join(', ')}`;
   if (!found.isSelected)
-    return `${path} has only nodes with names; it needs \`select\` and \`count\``;
+    return `${path} lists its nodes by name; scaling needs \`select\` and \`count\``;
   const other = state
     .resourcesOf(KIND)
     .find(({ name, spec }) => name !== policy && (spec as ScalingPolicySpec).cluster === path);

@@ -36,7 +36,7 @@ export const topologyRules: ResourceRules<TopologySpec> = {
       endOperation(context, last, { state: 'FAILED', reason: 'the topology was deleted' });
     }
     beginOperation(context, { action: 'dissolve', topology: name }, present);
-    changes.event(`topology/${name}`, 'ends: its nodes return to the pool');
+    changes.event(`topology/${name}`, 'dissolving: its nodes return to the pool');
     return ok({ effect: 'deleted', name });
   },
 };
@@ -105,10 +105,10 @@ function findRefusal(
   // Until an operation has ended, nothing else changes the clusters.
   if (last && isOpen(last))
     return last.action === 'dissolve'
-      ? refuse(`operation ${last.id} is deleting ${name}; apply it again after its end`)
-      : refuse(`operation ${last.id} is changing ${name}; wait for its end, or delete it`);
+      ? refuse(`operation ${last.id} is deleting ${name}; apply it again when the operation has finished`)
+      : refuse(`operation ${last.id} is changing ${name}; wait for it to finish, or delete it`);
   if (!isSame && formations.goals.get(name)?.beforeCanary)
-    return refuse(`${name} has canaries that wait; promote or revert them first`);
+    return refuse(`${name} has pending canaries; promote or revert them first`);
   if (shortName(spec.queue) !== DEFAULT_QUEUE && !state.resource('Queue', spec.queue)) {
     const message = `there is no queue ${spec.queue}`;
     const details = [{ field: 'spec.queue', message }];

@@ -31,7 +31,7 @@ export const taskRules: ResourceRules<DeclaredTask> = {
     }
     const circle = circleOf(state, name, spec);
     if (circle !== null) {
-      const what = `these tasks would start each other for ever: ${circle.join(' after ')}`;
+      const what = `these tasks would trigger each other in a cycle: ${circle.join(' after ')}`;
       return refused({ code: 'conflict', what, details: [] });
     }
     state.tasks.triggers.declared(name, atMs);

@@ -25,7 +25,7 @@ it('is refused if tasks would start each other for ever', () => {
   expect(declare(site, 'a', { after: ['b'] })).toMatchObject({ ok: true });
   expect(declare(site, 'b', { after: ['c'] })).toMatchObject({ ok: true });
   expect(declare(site, 'c', { after: ['a'] })).toMatchObject({
-    error: { what: 'these tasks would start each other for ever: c after a after b after c' },
+    error: { what: 'these tasks would trigger each other in a cycle: c after a after b after c' },
   });
 });
 
@@ -33,7 +33,7 @@ it('is refused without its contents, which cannot be deleted before it', () => {
   const site = new TestOrchestrator();
   const uses = { configs: [{ name: 'settings' }] };
   expect(declare(site, 'a', uses)).toMatchObject({
-    error: { what: 'task a uses what is not there: config settings' },
+    error: { what: 'task a uses something that does not exist: config settings' },
   });
   const spec = { data: { LEVEL: 'info' } };
   site.request({ type: 'applyResource', kind: 'Config', name: 'settings', labels: {}, spec });
