@@ -33,7 +33,7 @@ const ok = async (...words: string[]) => {
 test('an orchestrator of one replica does not speak of a group when it starts', () => {
   const said = deployment.node('root').log.map(({ msg }) => msg);
   expect(said).toContain('up');
-  expect(said).not.toContain('the group of replicas has changed');
+  expect(said).not.toContain('group membership changed');
 });
 
 describe('work that fits nowhere', () => {

@@ -79,9 +79,7 @@ describe('a site of two nodes', () => {
 
   test('a package of another architecture changes no node', async () => {
     const { exitCode, stdout } = await upgrade(site, await changed({ cpu: 's390x' }));
-    expect(stdout).toMatch(
-      /garching\/a: skipped: it is linux-\w+, the package is for linux-s390x/,
-    );
+    expect(stdout).toMatch(/garching\/a: skipped: it is linux-\w+, the package is for linux-s390x/);
     expect(stdout).toContain('\n4 skipped\n');
     expect(exitCode).toBe(1);
   });

@@ -278,9 +278,9 @@ test('a node that is removed is told so, and its instances are placed elsewhere'
     10_000,
   );
   expect(await members()).not.toContain('leaver');
-  expect(site.root.log.some(({ msg, who }) => msg === 'connection rejected' && who === 'leaver')).toBe(
-    true,
-  );
+  expect(
+    site.root.log.some(({ msg, who }) => msg === 'connection rejected' && who === 'leaver'),
+  ).toBe(true);
 
   await site.until(
     'nothing runs there any more',

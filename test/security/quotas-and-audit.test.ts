@@ -64,7 +64,7 @@ test('a cluster that is cut off stays within the quota of its parent', async () 
   await reasonIn('east', /^1 instance is waiting for the quota at the parent$/);
   expect(await site.api('east').instances()).toHaveLength(1);
   site.wire('east').heal();
-  await reasonIn('root', /^1 instance waiting for the quota of shop, instances: needs 1 more/);
+  await reasonIn('root', /^1 instance is waiting for the quota of shop, instances: needs 1 more/);
   await cli('quota', 'shop', 'instances=2');
   await site.until('both nodes run it', () => site.instanceProcesses().length === 2, WAIT_MS);
   const lowered = await cli('quota', 'shop', 'instances=1');

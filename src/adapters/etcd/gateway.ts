@@ -294,7 +294,8 @@ function resultOf(endpoint: EtcdEndpoint, response: IncomingMessage, text: strin
       : answeredError(nameOf(endpoint), error.grpc_code, error.message);
   }
   if (response.statusCode === 200 && answer !== undefined) return answer;
-  if (response.statusCode === 503) throw new EtcdError('away', `${nameOf(endpoint)} responded with status 503`);
+  if (response.statusCode === 503)
+    throw new EtcdError('away', `${nameOf(endpoint)} responded with status 503`);
   throw new CodedError(
     'unreachable',
     `the server at ${nameOf(endpoint)} is not etcd 3.4 or later (HTTP ${response.statusCode})`,

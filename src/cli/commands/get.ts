@@ -46,7 +46,10 @@ export function register(program: Command, shell: Shell): void {
       selectorOption,
     )
     .option('--service <name>', 'show only the instances of this service')
-    .option('-A, --all-clusters', 'list all namespaces, including resources declared in child clusters')
+    .option(
+      '-A, --all-clusters',
+      'list all namespaces, including resources declared in child clusters',
+    )
     .option('--all-namespaces', 'list all namespaces of this orchestrator only')
     .option('-w, --watch', 'print each change until Ctrl-C')
     .option('--no-headers', 'print the table without its header');

@@ -74,7 +74,8 @@ function anonymous(target: OrchestratorTarget, { fingerprint }: LoginFlags): Orc
   if (fingerprint !== undefined)
     return { ...withoutToken, caPem: null, caFingerprint: fingerprint };
   if (target.caPem !== null) return withoutToken;
-  const hint = 'Pass --fingerprint or --ca. `tendril up` prints the fingerprint on the orchestrator.';
+  const hint =
+    'Pass --fingerprint or --ca. `tendril up` prints the fingerprint on the orchestrator.';
   throw new HintedError('invalid_request', `the CA of ${target.server} is not known`, [], hint);
 }
 
@@ -157,7 +158,8 @@ async function askOrchestrator(shell: Shell, target: OrchestratorTarget) {
     }
     // Without a provider the route does not exist, and a stranger is asked for a token.
     if (!(error instanceof CodedError) || error.code !== 'unauthenticated') throw error;
-    const hint = 'Use a token: tendril context add. Or start the orchestrator with tendril up --oidc-issuer URL.';
+    const hint =
+      'Use a token: tendril context add. Or start the orchestrator with tendril up --oidc-issuer URL.';
     throw new HintedError('not_found', `an identity provider at ${target.server}`, [], hint);
   } finally {
     await transport.close();

@@ -86,10 +86,7 @@ export function formatStatus(
     ['Version', `${status.software}, up ${formatAge(nowMs - status.startedAtMs)}`],
     ...(status.group ? [['Replicas', groupText(status.group, paint)] as const] : []),
     ['Parent', parent === null ? 'none' : `${parent.url}, ${parentState(parent, nowMs, paint)}`],
-    [
-      'Nodes',
-      `${connected(nodes)}${clusters.known > 0 ? ' (excluding clusters)' : ''}`,
-    ],
+    ['Nodes', `${connected(nodes)}${clusters.known > 0 ? ' (excluding clusters)' : ''}`],
     ['Clusters', connected(clusters)],
     ['Services', counted(String(status.services))],
     ['Instances', counted(`${instances.running}/${instances.wanted} running${waiting}`)],

@@ -78,7 +78,9 @@ function portsOnNode(ports: readonly DeclaredPort[], place: Place): DeclaredPort
   const isChanged = ({ containerPort, hostPort = containerPort, reach }: DeclaredPort) =>
     hostPort !== containerPort || reach === 'node';
   if (ports.some(isChanged))
-    place.at('ports').note("with network_mode: host, port mappings are ignored; the program's own ports apply");
+    place
+      .at('ports')
+      .note("with network_mode: host, port mappings are ignored; the program's own ports apply");
   const keyOf = ({ containerPort, protocol }: DeclaredPort) => `${containerPort}/${protocol}`;
   const distinct = [...new Map(ports.map((port) => [keyOf(port), port])).values()];
   return distinct.map(({ reach: _, ...port }) => ({ ...port, hostPort: port.containerPort }));

@@ -230,7 +230,7 @@ describe('what cannot be honoured', () => {
     ['healthcheck: { interval: 5s }', '4 services.web.healthcheck.test: expected [CMD'],
     ['deploy:\n  placement: { constraints: [a] }', '5 services.web.deploy.placement: write a'],
     ['deploy:\n  mode: global-job', '5 services.web.deploy.mode: global-job is not supported'],
-    ['depends_on: { web: { condition: service_completed_successfully } }', 'declare a task'],
+    ['depends_on: { web: { condition: service_completed_successfully } }', 'declare it as a task'],
     ['networks: [back]', '4 services.web.networks: back is not declared'],
     ['depends_on: [nothing]', '4 services.web.depends_on: there is no service nothing'],
   ])('%s', (lines, expected) => {
@@ -240,7 +240,9 @@ describe('what cannot be honoured', () => {
 
   it('says what to do instead of building an image', () => {
     const { problems } = convert('services:\n  web:\n    build: .\n');
-    expect(problems).toEqual([expect.stringContaining('3 services.web.build: Tendril does not build')]);
+    expect(problems).toEqual([
+      expect.stringContaining('3 services.web.build: Tendril does not build'),
+    ]);
     const named = convert('services:\n  web:\n    build: .\n    image: me/web:1\n');
     expect(named.problems).toEqual([]);
     expect(named.notes).toEqual([expect.stringContaining('so that nodes can pull me/web:1')]);

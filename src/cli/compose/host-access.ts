@@ -24,9 +24,7 @@ export function hostAccessOf(
     names.map((name) => name.toUpperCase().replace(/^CAP_/, '')),
   );
   if (![undefined, 'host', 'bridge', 'default', ''].includes(service.network_mode))
-    place
-      .at('network_mode')
-      .refuse("a container uses either its own network or the node's (host)");
+    place.at('network_mode').refuse("a container uses either its own network or the node's (host)");
   return {
     ...(devices.length > 0 && { devices }),
     ...(tmpfs.length > 0 && { tmpfs }),

@@ -89,7 +89,9 @@ export function resourcesOf(service: ComposeService, place: Place): object {
   const at = place.at('deploy', 'resources');
   for (const name of ['cpus', 'memory'] as const)
     if (reservations[name] !== undefined && limits[name] === undefined)
-      at.at('reservations', name).note('has no effect without a limit, because the limit is the reservation');
+      at.at('reservations', name).note(
+        'has no effect without a limit, because the limit is the reservation',
+      );
   const [written, memoryPlace] =
     limits.memory === undefined
       ? [service.mem_limit, place.at('mem_limit')]

@@ -164,8 +164,6 @@ function onNode(source: string, place: Place, { absolutePathOf }: VolumeContext)
     place.refuse(`${source} is a local path: write an absolute path, or use tendril apply -f`);
     return `/${source}`;
   }
-  place.note(
-    `is ${path} on the node, where it must exist; only a text file with :ro is uploaded`,
-  );
+  place.note(`is ${path} on the node, where it must exist; only a text file with :ro is uploaded`);
   return path;
 }

@@ -123,8 +123,7 @@ function checkSite(
   if (text === undefined) return undefined;
   if (server === undefined)
     throw new CodedError('invalid_request', '--site needs the address of the site in --server');
-  if (!isTokenOfUser(token))
-    throw new CodedError('invalid_request', '--site needs a user token');
+  if (!isTokenOfUser(token)) throw new CodedError('invalid_request', '--site needs a user token');
   return checkCluster(text);
 }
 

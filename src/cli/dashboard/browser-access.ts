@@ -29,7 +29,12 @@ export class BrowserAccess {
   /** Returns the key and the value for `Set-Cookie`. Throws `unauthenticated`. */
   redeemCode(code: string): { readonly key: string; readonly setCookie: string } {
     if (!isSame(code, this.code))
-      throw new HintedError('unauthenticated', 'the link has expired or was already used', [], NEW_LINK_HINT);
+      throw new HintedError(
+        'unauthenticated',
+        'the link has expired or was already used',
+        [],
+        NEW_LINK_HINT,
+      );
     this.code = newSecret();
     return { key: this.#key, setCookie: `${this.#cookie}; HttpOnly; SameSite=Strict; Path=/` };
   }
@@ -45,7 +50,10 @@ export class BrowserAccess {
 /** Refuses requests of other sites, also if their name resolves to loopback (DNS rebinding). */
 export function checkOrigin({ host = '', origin }: IncomingHttpHeaders): void {
   if (!LOOPBACK_HOST.test(host) || (origin !== undefined && origin !== `http://${host}`))
-    throw new CodedError('invalid_request', 'the dashboard accepts requests only from its own page');
+    throw new CodedError(
+      'invalid_request',
+      'the dashboard accepts requests only from its own page',
+    );
 }
 
 function newSecret(): string {

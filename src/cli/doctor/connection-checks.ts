@@ -57,7 +57,8 @@ export async function checkConnection(shell: Shell, flags: ConnectionFlags): Pro
       result: status.software === shell.software ? 'ok' : 'warn',
       finding: `orchestrator ${status.software}, this program ${shell.software}`,
       ...(status.software !== shell.software && {
-        advice: 'Upgrade the older one. Until then, only features that both versions support are available.',
+        advice:
+          'Upgrade the older one. Until then, only features that both versions support are available.',
       }),
     });
     const { parent } = status;

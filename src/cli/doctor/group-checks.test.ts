@@ -36,7 +36,9 @@ const found = (view: GroupView) =>
   checkGroup(view).map(({ result, finding }) => `${result}: ${finding}`);
 
 it('says how many voters may fail', () => {
-  expect(found(group([replica('n1')]))).toEqual(['ok: 1 voter, leader n1, cannot tolerate a voter failure']);
+  expect(found(group([replica('n1')]))).toEqual([
+    'ok: 1 voter, leader n1, cannot tolerate a voter failure',
+  ]);
   expect(
     found(
       group([

@@ -73,8 +73,7 @@ function unfinished({ replicas }: GroupView): Check[] {
       name: 'replicas',
       result: 'warn',
       finding: words.join('; '),
-      advice:
-        'Wait for the replica to connect and catch up with the log.',
+      advice: 'Wait for the replica to connect and catch up with the log.',
     },
   ];
 }

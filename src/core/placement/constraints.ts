@@ -218,7 +218,8 @@ function labelConstraint(key: string, value: string): GroupConstraint {
         Object.hasOwn(labels, key) ? (labels[key] ?? []) : [],
       );
       const present = others.length > 0 ? ` (has ${listOf(others)})` : '';
-      const rule = kind === 'cluster' && isTrustedLabel(key) ? ', or the cluster itself lacks this label' : '';
+      const rule =
+        kind === 'cluster' && isTrustedLabel(key) ? ', or the cluster itself lacks this label' : '';
       return `has no ${kind === 'node' ? '' : 'node with '}label ${key}=${value}${present}${rule}`;
     },
   };

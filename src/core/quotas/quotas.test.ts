@@ -142,7 +142,7 @@ describe('instances for each node', () => {
     site.pass(500, 'n1', 'n2', 'n3');
     expect(site.on('n3')).toEqual([]);
     expect(site.reasonOf(WEB)).toBe(
-      '1 instance waiting for the quota of shop, instances: needs 1 more, 2 of 2 in use',
+      '1 instance is waiting for the quota of shop, instances: needs 1 more, 2 of 2 in use',
     );
     site.setQuota({ instances: 3 });
     site.obey('n3');
@@ -279,7 +279,10 @@ describe('tasks', () => {
     const runs = ['shop_a', 'shop_b', 'shop_c'].map((id) => ({ id, name: 'a', work: 0 }));
     const request = { type: 'submitRuns', runs, works } as const;
     expect(apply(state, { atMs: 0, command: { type: 'request', request } }).answer).toMatchObject({
-      error: { code: 'limit_reached', what: expect.stringContaining('queued run parts in namespace shop') },
+      error: {
+        code: 'limit_reached',
+        what: expect.stringContaining('queued run parts in namespace shop'),
+      },
     });
   });
 });

@@ -117,7 +117,12 @@ function addRelay(registry: Registry, counters: RelayCounters): void {
     `${sessions}, since the start.`,
     () => counters.streams,
   );
-  addGauge(registry, 'tendril_relay_bytes_total', 'Bytes in relayed sessions.', () => counters.bytes);
+  addGauge(
+    registry,
+    'tendril_relay_bytes_total',
+    'Bytes in relayed sessions.',
+    () => counters.bytes,
+  );
   addGauge(
     registry,
     'tendril_relay_refusals_total',

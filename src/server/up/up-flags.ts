@@ -90,7 +90,10 @@ function addJoinFlags(command: Command): void {
     )
     .option('--name <NAME>', 'name of the node (default: the host name)')
     .option('--join <URL>', 'join this orchestrator as a worker: https://HOST:7443; needs a token')
-    .option('--parent <URL>', 'join this orchestrator as a cluster: https://HOST:7443; needs a token')
+    .option(
+      '--parent <URL>',
+      'join this orchestrator as a cluster: https://HOST:7443; needs a token',
+    )
     .option(
       '--token-file <FILE>',
       'file with the token for --join or --parent; or TENDRIL_TOKEN, or --token (visible in `ps`)',
@@ -110,7 +113,10 @@ function addReplicaFlags(command: Command): void {
 function addPortFlags(command: Command): void {
   command
     .option('--listen <HOST:PORT>', `address of the API (default: ${DEFAULT_LISTEN}; port 0: any)`)
-    .option('--advertise <NAMES...>', 'host names and addresses for clients, in order of preference')
+    .option(
+      '--advertise <NAMES...>',
+      'host names and addresses for clients, in order of preference',
+    )
     .option(
       '--public-url <URL>',
       'address for nodes, clusters and replicas if a router forwards the port: https://HOST:PORT',
@@ -141,10 +147,7 @@ function addLogFlags(command: Command): void {
       '--log <URL>',
       'keep the log in etcd: etcd://HOST:PORT[,HOST:PORT]/NAME, or etcds:// (see docs/how-to/etcd.md)',
     )
-    .option(
-      '--log-ca <FILE>',
-      'with etcds://: CA certificate of etcd (default: the system CAs)',
-    )
+    .option('--log-ca <FILE>', 'with etcds://: CA certificate of etcd (default: the system CAs)')
     .option('--log-cert <FILE>', 'with etcds://: client certificate')
     .option('--log-key <FILE>', 'with etcds://: private key of the client certificate')
     .option('--log-user <NAME>', 'user for etcd')
@@ -164,7 +167,10 @@ function addMachineFlags(command: Command): void {
     .option('--no-policy-module', 'stop using the policy module')
     .option('--label <KEY=VALUE...>', 'labels of the node, for placement')
     .option('--position <LAT,LON>', 'position of the machine, in degrees')
-    .option('--position-from <FILE>', 'read the position from a file and reload it on change, for a moving node')
+    .option(
+      '--position-from <FILE>',
+      'read the position from a file and reload it on change, for a moving node',
+    )
     .option('--address <ADDRESS>', 'address of the instances on this node (default: detected)')
     .option(
       '--peer-port <PORT>',

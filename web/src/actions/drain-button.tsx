@@ -17,7 +17,10 @@ export function DrainButton({ child }: { readonly child: ChildView }) {
     <>
       {(state === 'cordoned' || state === 'draining') && (
         <ActionButton verb="Uncordon" subject={subject} action={uncordon(kind, name)}>
-          <p>The {kind} will accept new instances again. Instances that have moved away do not move back.</p>
+          <p>
+            The {kind} will accept new instances again. Instances that have moved away do not move
+            back.
+          </p>
         </ActionButton>
       )}
       {state !== 'draining' && (
@@ -39,7 +42,7 @@ function DrainDialog({ child, onClose }: Closable & { readonly child: ChildView 
       action={drain(kind, name, isForced)}
       onClose={onClose}
     >
-      <p>The {kind} gets no new instances, and its instances move to other nodes.</p>
+      <p>The {kind} will accept no new instances, and its instances will move to other nodes.</p>
       <BoundInstances child={child} />
       <label class="choice">
         <input

@@ -30,7 +30,8 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
       )}
       <ActionButton verb="Restart" subject={name} action={restart(name)}>
         <p>
-          All instances are replaced one at a time. If a new instance does not become ready, the remaining old ones keep running.
+          All instances are replaced one at a time. If a new instance does not become ready, the
+          remaining old ones keep running.
         </p>
       </ActionButton>
       {earlier.length > 0 && (

@@ -43,7 +43,8 @@ function stopCause(
   const drain = child?.draining && withActor(`${instance.child} is drained`, child.drainedBy);
   switch (leaving) {
     case 'scaling':
-      if (isForEachPlace(state.specOf(instance))) return drain || 'its node or site no longer needs an instance';
+      if (isForEachPlace(state.specOf(instance)))
+        return drain || 'its node or site no longer needs an instance';
       return withActor(`the service was scaled to ${service.replicas}`, service.scaledBy);
     case 'updating':
       return withActor(updateCause(service), service.updatedBy);

@@ -101,7 +101,9 @@ function waitingReason(instance: InstanceRecord, { refusals, state }: InstanceCo
   const [first] = own;
   if (!first) {
     const isAnyFree = [...state.children.values()].some(({ record }) => record.isFree);
-    return isAnyFree ? 'there are only free nodes, which run no workloads' : 'there are no nodes yet';
+    return isAnyFree
+      ? 'there are only free nodes, which run no workloads'
+      : 'there are no nodes yet';
   }
   if (first.kind === WAITS_FOR_VOLUMES)
     return `waiting for ${own.map(({ child, detail }) => `${child}, which ${detail}`).join(' or ')}`;

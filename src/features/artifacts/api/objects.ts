@@ -120,7 +120,8 @@ function childRoute(api: Api, context: RouteContext): void {
       },
       schema: {
         operationId: 'getObjectAsChild',
-        summary: "Returns an object's version, size and hash to a cluster whose workloads use it, or if it is shared with sites",
+        summary:
+          "Returns an object's version, size and hash to a cluster whose workloads use it, or if it is shared with sites",
         tags,
         params: objectParamsSchema,
         response: { 200: objectViewSchema },

@@ -258,7 +258,10 @@ export class ArtifactService implements Subsystem, BlobService {
       }
     }
     if (problem === null) return;
-    logger.warn({ problem: String(problem) }, 'some artifacts are missing on this replica; retrying');
+    logger.warn(
+      { problem: String(problem) },
+      'some artifacts are missing on this replica; retrying',
+    );
     this.#checkAfter(RETRY_MS);
   }
 }

@@ -7,6 +7,11 @@ export function copyFailure(error: unknown, path: string): unknown {
   if (!(error instanceof Error) || !('errno' in error)) return error;
   const [code, text] = getSystemErrorMap().get(Number(error.errno)) ?? ['', error.message];
   if (code === 'ENOSPC')
-    return new HintedError('disk_full', `${path} was not copied`, [], 'Free space on this machine.');
+    return new HintedError(
+      'disk_full',
+      `${path} was not copied`,
+      [],
+      'Free space on this machine.',
+    );
   return new CodedError('copy_failed', `${path} on this machine: ${text}`, [], error);
 }

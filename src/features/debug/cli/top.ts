@@ -91,7 +91,8 @@ export function register(program: Command, shell: Shell): void {
         if (uses.length === 0 && name !== undefined)
           throw new CodedError('not_found', `a running ${kind} for ${name}`);
         if (flags.output === 'json') shell.stdout.write(`${JSON.stringify(uses, null, 2)}\n`);
-        else if (uses.length === 0) shell.stderr.write(`There is no running ${kind} visible to you.\n`);
+        else if (uses.length === 0)
+          shell.stderr.write(`There is no running ${kind} visible to you.\n`);
         else shell.stdout.write(formatTable(gridOf(columns, uses, cellContext(shell, 'table'))));
       };
       const nodes = top.nodes.filter((use) => isWanted(use.name));

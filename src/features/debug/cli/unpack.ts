@@ -22,7 +22,8 @@ export async function targetOf(cwd: string, destination: string, name: string): 
   const path = await realpath(written).catch(() => written);
   if ((await stat(path).catch(() => null))?.isDirectory())
     return name === '..' ? path : join(path, name);
-  if (destination.endsWith('/')) throw new CodedError('copy_failed', `${destination} is not a folder`);
+  if (destination.endsWith('/'))
+    throw new CodedError('copy_failed', `${destination} is not a folder`);
   return path;
 }
 

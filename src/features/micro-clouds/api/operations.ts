@@ -36,7 +36,8 @@ export function operationRoutes(api: Api): void {
     {
       schema: {
         ...{ operationId: 'dissolveTopology', tags },
-        summary: 'Deletes a topology and its clusters, even if their workloads cannot move elsewhere',
+        summary:
+          'Deletes a topology and its clusters, even if their workloads cannot move elsewhere',
         params: nameParamsSchema,
         body: dissolveBodySchema,
         response: { 200: outcomeSchema },

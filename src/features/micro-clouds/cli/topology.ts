@@ -6,7 +6,8 @@ import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/option
 import type { Shell } from '../../../cli/shell.ts';
 
 const VERBS = {
-  promote: 'Promotes the canaries: replaces the old clusters with the clusters of the new topology.',
+  promote:
+    'Promotes the canaries: replaces the old clusters with the clusters of the new topology.',
   revert: 'Dissolves the canary clusters and keeps the old topology.',
 } as const;
 

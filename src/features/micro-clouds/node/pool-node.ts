@@ -209,7 +209,10 @@ class NodeWithHome {
     try {
       return formationAnswerSchema.parse(await home.request('GET', '/v1/formation')).formation;
     } catch (error) {
-      logger.info({ problem: String(error) }, 'neither the cluster nor the home orchestrator is reachable');
+      logger.info(
+        { problem: String(error) },
+        'neither the cluster nor the home orchestrator is reachable',
+      );
       return undefined;
     }
   }

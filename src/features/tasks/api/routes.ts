@@ -52,7 +52,8 @@ function readRoutes(api: Api, { clock }: RouteContext): void {
       schema: {
         operationId: 'getRun',
         summary: 'Returns a run of a task',
-        description: 'With waitMs, the response is sent when the run finishes or this time has passed.',
+        description:
+          'With waitMs, the response is sent when the run finishes or this time has passed.',
         tags,
         params: runParamsSchema,
         querystring: runQuerySchema,

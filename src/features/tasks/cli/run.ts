@@ -37,7 +37,11 @@ export function register(program: Command, shell: Shell): void {
       'run it this many times, or per-node (once on each matching node) or per-cluster',
       parallel,
     )
-    .option('--rolling <n>', 'run this many at a time, and start no more after a failure', wholeNumber)
+    .option(
+      '--rolling <n>',
+      'run this many at a time, and start no more after a failure',
+      wholeNumber,
+    )
     .option('-e, --env <name=value>', 'environment variable; can be repeated', setOption)
     .option('--timeout <duration>', 'stop the command after this time', durationOption)
     .option(

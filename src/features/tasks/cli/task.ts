@@ -125,7 +125,9 @@ function registerCancel(group: Command, shell: Shell): void {
         for (const written of runs) {
           const id = fullNameIn(client, 'run', written);
           const { effect } = await client.runs.cancel(id);
-          shell.stdout.write(`${id} ${effect === 'changed' ? 'cancelled' : 'has already finished'}\n`);
+          shell.stdout.write(
+            `${id} ${effect === 'changed' ? 'cancelled' : 'has already finished'}\n`,
+          );
         }
       }),
   );

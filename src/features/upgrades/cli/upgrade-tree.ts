@@ -87,7 +87,7 @@ export class TreeUpgrade {
     const counts = {
       upgraded,
       unchanged,
-      'skipped': passedOver,
+      skipped: passedOver,
       failed,
       'not tried': notTried,
     };
@@ -95,7 +95,9 @@ export class TreeUpgrade {
     this.#shell.stdout.write(`${parts.join(', ')}\n`);
     if (failed + passedOver === 0) return;
     const cause = failed > 0 ? 'the upgrade has stopped' : 'some nodes were skipped';
-    this.#shell.stderr.write(`error: ${cause}\n  hint: fix the cause, then run the upgrade again\n`);
+    this.#shell.stderr.write(
+      `error: ${cause}\n  hint: fix the cause, then run the upgrade again\n`,
+    );
     throw new Exit('failed');
   }
 }

@@ -18,7 +18,8 @@ export function prometheusRoutes(api: Api, context: RouteContext): void {
       schema: {
         operationId: 'listPrometheusTargets',
         summary: `Lists the instances with a port \`${METRICS_PORT}\`, for \`http_sd_configs\` of Prometheus`,
-        description: 'Prometheus scrapes them through this API, which also works for nodes behind NAT.',
+        description:
+          'Prometheus scrapes them through this API, which also works for nodes behind NAT.',
         tags,
         response: { 200: prometheusTargetsSchema },
       },

@@ -7,7 +7,7 @@ import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
-import { type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 
 /** A service that another one uses with `near`. `service`: see `nameWithOwner`. */

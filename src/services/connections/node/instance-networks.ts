@@ -173,7 +173,10 @@ export class InstanceNetworks {
     const { logger } = this.#components;
     if (this.#instances.size > 0)
       await this.#writeRules().catch((error: unknown) =>
-        logger.warn({ problem: String(error) }, 'instances may be unable to reach the services they use'),
+        logger.warn(
+          { problem: String(error) },
+          'instances may be unable to reach the services they use',
+        ),
       );
   }
 
@@ -244,7 +247,8 @@ export class InstanceNetworks {
   #warn(problem: string, { spec }: Assignment): string | undefined {
     if (spec.uses.length > 0 && !this.#hasWarned) {
       this.#hasWarned = true;
-      const message = 'used services cannot be resolved by name; instances must read their addresses from the environment';
+      const message =
+        'used services cannot be resolved by name; instances must read their addresses from the environment';
       this.#components.logger.warn({ problem }, message);
     }
     const open = spec.ports.filter(({ reach }) => reach !== 'network');

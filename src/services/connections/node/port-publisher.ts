@@ -158,7 +158,10 @@ class PortListener {
     this.#connect(user).catch((error: unknown) => {
       this.refused += 1;
       const [{ port } = {}] = this.published;
-      this.#components.logger.debug({ port, problem: String(error) }, 'cannot connect a client to the service');
+      this.#components.logger.debug(
+        { port, problem: String(error) },
+        'cannot connect a client to the service',
+      );
       user.destroy();
     });
   }
@@ -207,7 +210,9 @@ function readServerName(clock: Clock, user: Duplex): Promise<string | null> {
       reject(new CodedError('invalid_request', problem));
     };
     const ended = (): void => fail('the client disconnected');
-    const cancel = clock.startTimer(limits.clientHelloMs, () => fail('timed out waiting for the TLS handshake'));
+    const cancel = clock.startTimer(limits.clientHelloMs, () =>
+      fail('timed out waiting for the TLS handshake'),
+    );
     const take = (bytes: Uint8Array): void => {
       received = Buffer.concat([received, bytes]);
       packets += 1;

@@ -82,7 +82,7 @@ test('an instance that ends while it waits for the list opens no session', async
     connections.end();
     if (requests.length === 1) request.accept().end('[{"id":"db-1","isHere":false}]');
   });
-  await expect(connections.connect('any', { protocol: 'tcp' })).rejects.toThrow('has ended');
+  await expect(connections.connect('any', { protocol: 'tcp' })).rejects.toThrow('no longer uses db');
   expect(requests).toHaveLength(1);
 });
 

@@ -141,7 +141,11 @@ export class MigrationSource {
   #progressed(step: SourceStep, progress: TransferProgress, nowMs: number): SourceEffect[] {
     const { passes, remainingBytes, sentBytes, totalBytes } = progress;
     if (passes > limits.migrationPasses)
-      return this.#failed(step, 'the guest changes its memory faster than the link can copy it', nowMs);
+      return this.#failed(
+        step,
+        'the guest changes its memory faster than the link can copy it',
+        nowMs,
+      );
     if (sentBytes > this.#sentBytes) this.#deadlineMs = nowMs + this.#limitMs;
     this.#sentBytes = sentBytes;
     if (nowMs - this.#reportedAtMs < REPORT_EACH_MS) return [];

@@ -243,7 +243,10 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
   if (isThere && !request.live) return stayThere(state, instance, changes);
   const obstacle = request.live ? liveMoveObstacle(state, instance, isThere) : null;
   if (obstacle !== null)
-    return refuseRequest('conflict', `instance ${instance.id} cannot be live-migrated: it ${obstacle}`);
+    return refuseRequest(
+      'conflict',
+      `instance ${instance.id} cannot be live-migrated: it ${obstacle}`,
+    );
   if (instance.move?.live || instance.migration)
     return refuseRequest('conflict', `instance ${instance.id} is in a live migration`);
   const live = request.live ? 'requested' : undefined;

@@ -75,7 +75,12 @@ function nearestPublished(
   const destination = minBy(published, ({ position }) =>
     user.position && position ? distanceKm(user.position, position) : Number.MAX_VALUE,
   );
-  return destination && { destination, why: 'published port: the user cannot reach any instance directly' };
+  return (
+    destination && {
+      destination,
+      why: 'published port: the user cannot reach any instance directly',
+    }
+  );
 }
 
 function movedTo(

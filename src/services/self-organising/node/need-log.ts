@@ -29,8 +29,7 @@ export class NeedLog {
     const before = this.#usages.get(instance);
     const known = slowNetworks(before);
     const networks = slowNetworks(usage).filter((network) => !known.includes(network));
-    if (networks.length > 0)
-      this.#logger.info({ instance, networks }, 'users have high latency');
+    if (networks.length > 0) this.#logger.info({ instance, networks }, 'users have high latency');
     const resource = usage?.overload;
     if (resource !== undefined && resource !== before?.overload)
       this.#logger.info({ instance, resource }, 'the machine is overloaded');

@@ -32,7 +32,8 @@ export function volumeRoutes(api: Api): void {
     {
       schema: {
         operationId: 'acceptVolumeLoss',
-        summary: 'Accepts the loss of a missing volume, so that its service starts without the data',
+        summary:
+          'Accepts the loss of a missing volume, so that its service starts without the data',
         tags,
         params: volumeParamsSchema,
         body: acceptLossBodySchema,

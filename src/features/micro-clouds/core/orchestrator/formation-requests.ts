@@ -26,7 +26,10 @@ export const foundCluster: RequestHandler<'foundCluster'> = (
   const formation = cluster?.formation;
   // Its members may have changed since the founder was told.
   if (!cluster || formation?.firstNumber !== number || formation.founder !== node)
-    return refuseRequest('conflict', `${node} is not the designated founder of formation ${number}`);
+    return refuseRequest(
+      'conflict',
+      `${node} is not the designated founder of formation ${number}`,
+    );
   const { cluster: name, meetingPoint } = formation;
   if (meetingPoint?.caFingerprint === caFingerprint) return ok({ effect: 'unchanged', name });
   if (meetingPoint !== undefined)
@@ -91,7 +94,10 @@ export const orphanTopology: RequestHandler<'orphanTopology'> = (
   if (!goal) return refuseRequest('not_found', `topology ${name}`);
   if (goal.orphanedAtMs !== undefined) return ok({ effect: 'unchanged', name });
   if (last && isOpen(last))
-    return refuseRequest('conflict', `operation ${last.id} is changing ${name}; wait for it to finish`);
+    return refuseRequest(
+      'conflict',
+      `operation ${last.id} is changing ${name}; wait for it to finish`,
+    );
   if (goal.beforeCanary)
     return refuseRequest('conflict', `${name} has canaries; promote or revert them first`);
   if (goal.clusters.length === 0)
@@ -113,7 +119,10 @@ function endCanary(
   const last = state.formations.operationOf(name);
   if (!present) return refuseRequest('not_found', `topology ${name}`);
   if (last && isOpen(last))
-    return refuseRequest('conflict', `operation ${last.id} is changing ${name}; wait for it to finish`);
+    return refuseRequest(
+      'conflict',
+      `operation ${last.id} is changing ${name}; wait for it to finish`,
+    );
   if (beforeCanary === null)
     return refuseRequest('conflict', `topology ${name} has no pending canaries`);
   beginOperation(context, { action, topology: name }, present);

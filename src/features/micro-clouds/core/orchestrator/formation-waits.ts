@@ -59,5 +59,7 @@ function explainNode({ observations, state }: FormationView, node: string, name:
   const present = state.formations.clusterOf(node)?.formation.cluster;
   if (present === name) return '';
   if (present !== undefined) return `${name} lacks ${node}, which is still in ${present}`;
-  return observations.hasSession(node) ? '' : `${name} lacks ${node}, which has not returned to the pool`;
+  return observations.hasSession(node)
+    ? ''
+    : `${name} lacks ${node}, which has not returned to the pool`;
 }

@@ -204,7 +204,9 @@ test('a policy for a cluster with named nodes only is refused', () => {
   const site = new ScaledSite('a');
   site.applyTopology(1, { nodes: { a: {} } });
   expect(site.applyPolicy()).toMatchObject({
-    error: { details: [{ message: expect.stringContaining('scaling needs `select` and `count`') }] },
+    error: {
+      details: [{ message: expect.stringContaining('scaling needs `select` and `count`') }],
+    },
   });
 });
 

@@ -105,7 +105,9 @@ function findRefusal(
   // Until an operation has ended, nothing else changes the clusters.
   if (last && isOpen(last))
     return last.action === 'dissolve'
-      ? refuse(`operation ${last.id} is deleting ${name}; apply it again when the operation has finished`)
+      ? refuse(
+          `operation ${last.id} is deleting ${name}; apply it again when the operation has finished`,
+        )
       : refuse(`operation ${last.id} is changing ${name}; wait for it to finish, or delete it`);
   if (!isSame && formations.goals.get(name)?.beforeCanary)
     return refuse(`${name} has pending canaries; promote or revert them first`);
