@@ -113,7 +113,7 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
         volumes: [{ path: '/app', source: join(directory, 'data') }],
         onWarning: (warning) => warnings.push(warning),
       });
-      expect(warnings).toEqual([expect.stringContaining("/app lacks the image's files")]);
+      expect(warnings).toEqual([expect.stringContaining("the image's files were not copied to /app")]);
     });
 
     it('completes a copy that a crash has interrupted (D10)', async () => {

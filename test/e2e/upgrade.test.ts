@@ -38,6 +38,6 @@ test('an upgrade reaches node, cluster and root, and touches no instance', async
   expect(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')).toBe('');
 
   expect((await upgrade('--cluster', 'garching')).stdout).toContain(
-    '\ngarching/garching: has 9.0.0 already\n2 unchanged\n',
+    '\ngarching/garching: already has 9.0.0\n2 unchanged\n',
   );
 });
