@@ -73,7 +73,7 @@ describe('tables', () => {
     rig.backend.stageInstance(instanceView());
     rig.backend.stageInstance(waitingInstance());
     rig.backend.stageInstance(instanceView({ id: 'other-1', service: 'other', node: 'n1' }));
-    const reason = 'readiness: GET /health answered 503';
+    const reason = 'readiness: GET /health returned status 503';
     rig.backend.stageInstance(instanceView({ id: 'web-3', ready: false, endpoints: [], reason }));
     expect(await ok('get inst -l app=web')).toBe(
       [

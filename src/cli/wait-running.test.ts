@@ -41,7 +41,7 @@ test('scale --wait writes each reason once to a log', async () => {
 
 test.each([
   [{ state: 'STARTING', reason: 'nothing listens on port 80' }, 'STARTING'],
-  [{ ready: false, reason: 'readiness: GET / answered 503' }, 'not ready'],
+  [{ ready: false, reason: 'readiness: GET / returned status 503' }, 'not ready'],
 ] as const)('scale --wait waits for an instance that is not ready: %j', async (view, state) => {
   rig.backend.putService(serviceView({ wanted: 1, running: 1 }));
   rig.backend.stageInstance(instanceView(view));

@@ -44,7 +44,7 @@ export async function askProvider<Answer>(
   const answer = validate(schema, parseJson(text));
   if (answer.ok) return answer.value;
   const [first] = answer.error;
-  const problem = `unexpected answer (${first?.field || 'body'}: ${first?.message})`;
+  const problem = `unexpected response (${first?.field || 'body'}: ${first?.message})`;
   throw failure(url, status === 200 ? problem : `status ${status}`);
 }
 

@@ -57,7 +57,7 @@ test('a program is shown with an address only while it is ready, and restarted w
   const busy = await until('it is not ready', ({ ready }) => !ready);
   expect(busy).toMatchObject({
     ...{ state: 'RUNNING', endpoints: [], restarts: 0 },
-    reason: 'readiness: GET /ready answered 503',
+    reason: 'readiness: GET /ready returned status 503',
   });
   const service = { phase: 'RUNNING', running: 0, reason: busy.reason };
   expect(await site.api('root').service('web')).toMatchObject(service);

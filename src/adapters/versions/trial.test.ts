@@ -24,7 +24,7 @@ test.each([
   ['process.exit(3)', 'ended with exit code 3'],
   ['', 'ended with exit code 0'],
   ["process.kill(process.pid, 'SIGKILL')", 'ended with SIGKILL'],
-])('UP4: a version that ends failed: %s', async (script, failure) => {
+])('UP4: a version that exits has failed: %s', async (script, failure) => {
   expect(await trialOf(script)).toEqual({ failure, isAccepted: false });
 });
 

@@ -72,7 +72,7 @@ const code = (exitCode: number) => ({ exitCode, reason: `exited with code ${exit
 
 test.each<[string, object, World, string]>([
   ['a good status', http, { get: async () => ok(399) }, 'passed: '],
-  ['a bad status', http, { get: async () => ok(400) }, 'failed: GET /health answered 400'],
+  ['a bad status', http, { get: async () => ok(400) }, 'failed: GET /health returned status 400'],
   [
     'no connection',
     http,
@@ -93,7 +93,7 @@ test.each<[string, object, World, string]>([
     'what the program has said, if that is asked for',
     http,
     { get: async () => ok(500), withOutput: true },
-    'failed: GET /health answered 500: "no license for ***"',
+    'failed: GET /health returned status 500: "no license for ***"',
   ],
   [
     'a closed port',

@@ -119,7 +119,7 @@ export class HealthChecker {
   ): Promise<CheckResult> {
     const answer = await this.#components.httpProbe.get(port, path, signal);
     if (answer.ok && answer.value >= FIRST_OK && answer.value <= LAST_OK) return PASSED;
-    if (answer.ok) return failed(`GET ${path} answered ${answer.value}`);
+    if (answer.ok) return failed(`GET ${path} returned status ${answer.value}`);
     const problem = signal.aborted ? `no response within ${formatDuration(timeout)}` : answer.error;
     return failed(`GET ${path}: ${problem}`);
   }
