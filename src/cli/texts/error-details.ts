@@ -7,7 +7,7 @@ export function formatDetail(detail: ErrorDetail): string {
     detail.file === undefined
       ? ''
       : `${[detail.file, detail.line, detail.column].filter((part) => part !== undefined).join(':')}: `;
-  // A path parameter such as `:name` is an argument of the command, not a field that the user wrote.
+  // A path parameter such as `:name` is a command argument, not a field that the user wrote.
   const isField = detail.field !== '' && !detail.field.startsWith(':');
   return `${place}${isField ? `${detail.field}: ` : ''}${detail.message}`;
 }

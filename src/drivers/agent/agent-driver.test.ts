@@ -98,7 +98,7 @@ test('without a parent, an instance waits for its device instead of being refuse
   await driver.start();
   try {
     await until('it is tried again', () => !!driver.core.reports.get('web-1')?.restarts, 10_000);
-    expect(driver.core.reports.get('web-1')?.lastFailure?.reason).toContain('lacks a free device');
+    expect(driver.core.reports.get('web-1')?.lastFailure?.reason).toContain('has no free device');
   } finally {
     await driver.close();
   }

@@ -101,7 +101,7 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
     // Closing may fail for the same reason, usually the disk, so this comes first.
     logger.error(
       { problem: (failure as Error).message },
-      'cannot continue; instances keep running',
+      'fatal error; instances keep running',
     );
     await node.close().catch(() => undefined);
     throw failure;

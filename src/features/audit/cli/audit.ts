@@ -33,7 +33,9 @@ export function register(program: Command, shell: Shell): void {
   const writeJson = (value: unknown) => shell.stdout.write(`${JSON.stringify(value, null, 2)}\n`);
 
   const listing = addOutputOption(group.command('list'), ['text', 'json'])
-    .description('Lists the newest records, oldest first. With -n, only the records of one namespace.')
+    .description(
+      'Lists the newest records, oldest first. With -n, only the records of one namespace.',
+    )
     .argument('[subject]', 'only records about this, for example service/web, or service')
     .option('--user <name>', 'only records of this user, or of the token with this id')
     .option('--action <action>', 'only this action, for example delete or exec')

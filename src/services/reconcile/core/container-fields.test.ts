@@ -30,7 +30,7 @@ test.each([
 ])('refuses a task that could never run: %j', (spec) => {
   const task = { apiVersion: 'tendril/v1', kind: 'Task', metadata: { name: 'a' }, spec };
   expect(validate(taskSchema, task)).toMatchObject({
-    error: [{ message: expect.stringContaining('leave') }],
+    error: [{ message: expect.stringContaining('remove') }],
   });
 });
 
