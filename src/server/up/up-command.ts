@@ -99,10 +99,7 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
   await untilAborted(stopped.signal);
   if (failure !== null) {
     // Closing may fail for the same reason, usually the disk, so this comes first.
-    logger.error(
-      { problem: (failure as Error).message },
-      'fatal error; instances keep running',
-    );
+    logger.error({ problem: (failure as Error).message }, 'fatal error; instances keep running');
     await node.close().catch(() => undefined);
     throw failure;
   }

@@ -138,7 +138,9 @@ test('a guest that writes faster than the link stays', () => {
   expect(source.step).toBe('copyMemory');
   source.progress(2, limits.migrationPasses + 1);
   source.finish();
-  expect(source.reports.at(-1)?.problem).toBe('the guest changes its memory faster than the link can copy it');
+  expect(source.reports.at(-1)?.problem).toBe(
+    'the guest changes its memory faster than the link can copy it',
+  );
 });
 
 const qemu = { major: 7, minor: 2 };
