@@ -34,7 +34,8 @@ export const crowd: Bench = {
       figure(
         {
           name: '1,000 users cross a city in 1 h: longest time of a user above the limit',
-          ...{ unit: 's', goal: { atMost: 150 } },
+          unit: 's',
+          goal: { atMost: 150 },
         },
         crossings.map(({ slowS }) => slowS),
         most,

@@ -151,7 +151,8 @@ function savePlots({ moments, samples }: Timeline, context: BenchContext): void 
     const pointsOf = (kind: 'unused' | 'unreserved') =>
       samples.map((sample) => [sample.atS, sample[kind][amount] / unit] as const);
     const plot = linePlot({
-      ...{ title, moments },
+      title,
+      moments,
       x: { label: 'time in s', scale: 'linear', from: 0, to },
       y: { label, scale: 'linear', from: 0, to: top },
       series: [

@@ -42,7 +42,12 @@ export const everywhere: Bench = {
 async function measure(seed: number, latencyMs: number): Promise<number> {
   const world = new DeploymentWorld({
     ...CALM_DEPLOYMENT,
-    ...{ seed, latencyMs, clusters: SITES, nodesPerCluster: 1, startMs: START_MS, syncMs: 1 },
+    seed,
+    latencyMs,
+    clusters: SITES,
+    nodesPerCluster: 1,
+    startMs: START_MS,
+    syncMs: 1,
   });
   const { roundTrips } = await world.play(async () => {
     await world.boot();
@@ -58,7 +63,9 @@ async function measure(seed: number, latencyMs: number): Promise<number> {
       }),
     );
     const spec = serviceSpecSchema.parse({
-      ...{ runtime: 'process', command: ['serve'], replicas: 'per-cluster' },
+      runtime: 'process',
+      command: ['serve'],
+      replicas: 'per-cluster',
       resources: { cpu: 0.1, memory: '16Mi' },
     });
     const startMs = world.clock.nowMs();

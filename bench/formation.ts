@@ -104,14 +104,18 @@ async function measureMembers(
   return [
     figure(
       {
-        ...{ name: 'idle member, resident memory', unit: 'MB', goal: { atMost: 60 } },
+        name: 'idle member, resident memory',
+        unit: 'MB',
+        goal: { atMost: 60 },
         comparison: besides('residentMb'),
       },
       of('residentMb'),
     ),
     figure(
       {
-        ...{ name: 'idle member, CPU', unit: '% of a core', goal: { atMost: 0.3 } },
+        name: 'idle member, CPU',
+        unit: '% of a core',
+        goal: { atMost: 0.3 },
         comparison: besides('cpuPercent'),
       },
       of('cpuPercent'),

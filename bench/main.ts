@@ -61,8 +61,15 @@ async function main(): Promise<number> {
       plots.push({ file, title });
     };
     const figures = await bench.run({
-      ...{ logProgress, idleMinutes, replicas, sites, savePlot },
-      ...{ nodes, workers, instances, nomad: values.nomad },
+      logProgress,
+      idleMinutes,
+      replicas,
+      sites,
+      savePlot,
+      nodes,
+      workers,
+      instances,
+      nomad: values.nomad,
     });
     const report = { ...header, figures, plots };
     if (values.record) {

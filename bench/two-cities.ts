@@ -86,7 +86,11 @@ async function measure(experiment: Experiment, service: string): Promise<CitiesR
   await deployment.api(ROOT).cordon('node', MUNICH.name, false);
   const from = await experiment.startUser(USER.name, service);
   const times = await timeAddition(experiment, {
-    ...{ service, from, need: 'latency', to: MUNICH.name, user: USER.name },
+    service,
+    from,
+    need: 'latency',
+    to: MUNICH.name,
+    user: USER.name,
   });
   // The first instance and the new one are expected.
   const uselessMoves = (await user.addresses()).length - 2;

@@ -175,8 +175,12 @@ async function applyContainers(deployment: Deployment, version: string): Promise
     kind: 'Service',
     metadata: { name: 'tendril' },
     spec: {
-      ...{ runtime: 'container', image: IMAGE, command: ['sleep', '1000000'] },
-      ...{ replicas: CONTAINERS, env: { VERSION: version }, stopGrace: '0s' },
+      runtime: 'container',
+      image: IMAGE,
+      command: ['sleep', '1000000'],
+      replicas: CONTAINERS,
+      env: { VERSION: version },
+      stopGrace: '0s',
       resources: { cpu: 0.1, memory: '64Mi' },
     },
   });

@@ -48,8 +48,12 @@ async function main(): Promise<number> {
   console.log(`Seed ${seed}, for ${hours} h, in ${directory}`);
   try {
     await soak({
-      ...{ seed, directory, durationMs: hours * 3_600_000, program: join(build, 'bin/tendril') },
-      ...{ tell: console.log, signal: interrupt.signal },
+      seed,
+      directory,
+      durationMs: hours * 3_600_000,
+      program: join(build, 'bin/tendril'),
+      tell: console.log,
+      signal: interrupt.signal,
     });
   } catch (error) {
     console.error(error instanceof Error ? error.message : error);

@@ -48,12 +48,11 @@ const MINIMAL: Readonly<Record<string, object>> = {
   vm: { kernel: 'x', ports: [{ containerPort: 80, hostPort: 80 }], files: [], objects: [] },
   wasm: { module: 'x', artifacts: [{ name: 'x', path: 'x' }] },
   container: {
-    ...{
-      image: 'x',
-      uses: [{ service: 'x' }],
-      mounts: [{ source: '/etc/localtime', target: '/b' }],
-    },
-    ...{ devices: [{ source: '/dev/a' }], capabilities: {} },
+    image: 'x',
+    uses: [{ service: 'x' }],
+    mounts: [{ source: '/etc/localtime', target: '/b' }],
+    devices: [{ source: '/dev/a' }],
+    capabilities: {},
   },
 };
 const RUNTIMES = Object.keys(MINIMAL);

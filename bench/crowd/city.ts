@@ -48,11 +48,17 @@ export async function startCity({ nodes, seed }: CityInit): Promise<DeploymentWo
   const clusters = nodes > SITE_NODES ? Math.ceil(nodes / SITE_NODES) : 0;
   const world = new DeploymentWorld({
     ...CALM_DEPLOYMENT,
-    ...{ seed, clusters, nodesPerCluster: 0, isUnchecked: true },
+    seed,
+    clusters,
+    nodesPerCluster: 0,
+    isUnchecked: true,
   });
   for (let at = 0; at < nodes; at += 1)
     world.addNode(world.clusters[Math.floor(at / SITE_NODES)] ?? world.root, `n${at}`, {
-      ...{ total: MACHINE, runtimes: ['process'], labels: {}, architecture: 'amd64' },
+      total: MACHINE,
+      runtimes: ['process'],
+      labels: {},
+      architecture: 'amd64',
       position: positionOfNode(at),
     });
   await world.boot();
@@ -62,8 +68,12 @@ export async function startCity({ nodes, seed }: CityInit): Promise<DeploymentWo
 /** Each machine has room for one instance. */
 export function gameSpec(replicas: number, selfOrganising: object): ServiceSpec {
   return serviceSpecSchema.parse({
-    ...{ runtime: 'process', command: ['serve'], ports: [{ hostPort: 8_080 }], replicas },
-    ...{ resources: { cpu: 1.5, memory: '16Mi' }, selfOrganising },
+    runtime: 'process',
+    command: ['serve'],
+    ports: [{ hostPort: 8_080 }],
+    replicas,
+    resources: { cpu: 1.5, memory: '16Mi' },
+    selfOrganising,
   });
 }
 
@@ -77,7 +87,9 @@ export async function applyGame(
   await world.submit(world.root, { type: 'applyService', name: SERVICE, labels: {}, spec });
   const isReady = () => readyInstances(world) === replicas;
   await world.settle(() => (isReady() ? [] : ['not all instances are ready']), {
-    ...{ withinMs: 600_000, restMs: 0, everyMs: 1_000 },
+    withinMs: 600_000,
+    restMs: 0,
+    everyMs: 1_000,
   });
 }
 

@@ -96,8 +96,14 @@ export class RootOfSites {
     const summary = mergeSummaries(
       nodes.map((position, at) =>
         summaryOfNode({
-          ...{ name: `${name}-${at}`, total: MACHINE, free: MACHINE, load: 0.1, labels: {} },
-          ...{ architecture: 'amd64', runtimes: ['process'], position },
+          name: `${name}-${at}`,
+          total: MACHINE,
+          free: MACHINE,
+          load: 0.1,
+          labels: {},
+          architecture: 'amd64',
+          runtimes: ['process'],
+          position,
         }),
       ),
     );

@@ -96,7 +96,8 @@ async function measureFleet(
     figure(
       {
         name: `${killed.length} workers killed to all replacements RUNNING`,
-        ...{ unit: 's', goal: { atMost: 5 } },
+        unit: 's',
+        goal: { atMost: 5 },
       },
       [replacedMs / 1_000],
     ),

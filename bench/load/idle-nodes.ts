@@ -70,8 +70,13 @@ class IdleNode {
   constructor(name: string, uplink: MqttUplink) {
     this.#uplink = uplink;
     const summary = summaryOfNode({
-      ...{ name, total: CAPACITY, free: CAPACITY, load: 0.05 },
-      ...{ architecture: 'arm64', runtimes: ['process'], labels: {} },
+      name,
+      total: CAPACITY,
+      free: CAPACITY,
+      load: 0.05,
+      architecture: 'arm64',
+      runtimes: ['process'],
+      labels: {},
     });
     this.#status = { epoch: '', version: 0, summary, instances: new Map() };
   }

@@ -76,12 +76,16 @@ function configOf(role: keyof PeerMachines, machines: PeerMachines, directory: s
 
 function jobOf(name: string, [command, ...args]: readonly string[], replicas: number): object {
   const task = {
-    ...{ Name: name, Driver: 'raw_exec', Config: { command, args } },
+    Name: name,
+    Driver: 'raw_exec',
+    Config: { command, args },
     Resources: { CPU: 100, MemoryMB: 64 },
     LogConfig: { MaxFiles: 2, MaxFileSizeMB: 5 },
   };
   const group = {
-    ...{ Name: name, Count: replicas, Tasks: [task] },
+    Name: name,
+    Count: replicas,
+    Tasks: [task],
     // By default Nomad fills one node first, and reserves 300 MB of disk for each instance.
     Spreads: [{ Attribute: `\${node.unique.name}`, Weight: 100 }],
     EphemeralDisk: { SizeMB: 11 },

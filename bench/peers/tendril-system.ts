@@ -16,8 +16,12 @@ export function tendrilWith(runtime: 'process' | 'container'): StartPeerSystem {
       return { ...host, command: [...host.command, ...engine] };
     };
     const site = await startDeployment({
-      ...{ rootWorks: true, nodes: 1, cpu: '1000', memory: '1000Gi' },
-      ...{ network: { add }, env: CLEARED_VARIABLES },
+      rootWorks: true,
+      nodes: 1,
+      cpu: '1000',
+      memory: '1000Gi',
+      network: { add },
+      env: CLEARED_VARIABLES,
     });
     atEnd(async () => {
       await site.abandon();
@@ -29,7 +33,10 @@ export function tendrilWith(runtime: 'process' | 'container'): StartPeerSystem {
       version: [`Tendril ${software}`, ...(engines ? [engines.version] : [])].join(' on '),
       async create(name, command, replicas) {
         const spec = {
-          ...{ runtime, command, replicas, resources: { cpu: 0.1, memory: '64Mi' } },
+          runtime,
+          command,
+          replicas,
+          resources: { cpu: 0.1, memory: '64Mi' },
           ...(engines ? { image: IMAGE_NAME, stopGrace: '0s' } : {}),
         };
         const manifest = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name }, spec };

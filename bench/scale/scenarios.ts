@@ -77,8 +77,12 @@ function replaceRoot(tree: VirtualTree): void {
 
 function applyVersion({ root }: VirtualTree, version: string): void {
   const spec = serviceSpecSchema.parse({
-    ...{ runtime: 'process', command: ['shop'], env: { VERSION: version }, replicas: 'per-node' },
-    ...{ ports: [{ name: 'http' }], resources: { cpu: 0.1, memory: '64Mi' } },
+    runtime: 'process',
+    command: ['shop'],
+    env: { VERSION: version },
+    replicas: 'per-node',
+    ports: [{ name: 'http' }],
+    resources: { cpu: 0.1, memory: '64Mi' },
     update: { maxParallel: 50, provenAfter: '1s' },
     disconnect: { lostAfter: '5s' },
   });

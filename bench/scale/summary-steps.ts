@@ -69,7 +69,11 @@ function unlikeNode(number: number, random: Prng) {
     diskBytes: part(total.diskBytes),
   };
   const summary = summaryOfNode({
-    ...{ name, total, free, load: random.next(), runtimes: ['process'] },
+    name,
+    total,
+    free,
+    load: random.next(),
+    runtimes: ['process'],
     architecture: number % 2 === 0 ? 'amd64' : 'arm64',
     labels: { serial: name, rack: `rack-${number % 200}`, tier: `tier-${number % 3}` },
     position: { latitude: 47 + 8 * random.next(), longitude: 6 + 9 * random.next() },

@@ -118,8 +118,14 @@ export class VirtualNode implements VirtualChild {
       this.starts += 1;
       this.#startedAtMs = virtualMs + START_MS;
       this.#reports.set(id, {
-        ...{ id, state: 'STARTING', reason: '', node: '', endpoints: [], restarts: 0 },
-        ...{ sinceMs: virtualMs + this.#init.clockOffsetMs, exitCode: null },
+        id,
+        state: 'STARTING',
+        reason: '',
+        node: '',
+        endpoints: [],
+        restarts: 0,
+        sinceMs: virtualMs + this.#init.clockOffsetMs,
+        exitCode: null,
       });
     }
     this.#summary = this.#summarise();
@@ -140,8 +146,13 @@ export class VirtualNode implements VirtualChild {
     const cpu = Math.round(100 * this.#load);
     this.#use = { cpu, memory: 40, disk: 30, load: cpu };
     const instances = [...this.assignments.keys()].map((id) => ({
-      ...{ id, cpuMilli: cpu, totalCpuMilli: 100, memoryBytes: 2 ** 25, totalMemoryBytes: 2 ** 26 },
-      ...{ diskPercent: 30, loadPercent: cpu },
+      id,
+      cpuMilli: cpu,
+      totalCpuMilli: 100,
+      memoryBytes: 2 ** 25,
+      totalMemoryBytes: 2 ** 26,
+      diskPercent: 30,
+      loadPercent: cpu,
     }));
     this.#readings = { instances };
   }

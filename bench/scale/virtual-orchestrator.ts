@@ -64,8 +64,12 @@ export class VirtualOrchestrator implements VirtualChild {
     this.#enqueue({ type: 'leadershipChanged', leadership: ALONE });
     for (const role of ['worker', 'cluster'] as const)
       this.request({
-        ...{ type: 'createToken', id: role, role },
-        ...{ secretHash: 'h', expiresAtMs: null, uses: null },
+        type: 'createToken',
+        id: role,
+        role,
+        secretHash: 'h',
+        expiresAtMs: null,
+        uses: null,
       });
   }
 

@@ -27,8 +27,12 @@ import { StepTimes } from './step-times.ts';
 const TICK_MS = 500;
 const USE = { cpu: 20, memory: 30, disk: 40, load: 20 };
 const FIGURES = {
-  ...{ cpuMilli: 10, totalCpuMilli: 100, memoryBytes: 2 ** 24, totalMemoryBytes: 2 ** 26 },
-  ...{ diskPercent: 40, loadPercent: 20 },
+  cpuMilli: 10,
+  totalCpuMilli: 100,
+  memoryBytes: 2 ** 24,
+  totalMemoryBytes: 2 ** 26,
+  diskPercent: 40,
+  loadPercent: 20,
 };
 
 interface ReportingNode {
@@ -61,7 +65,10 @@ export class TimedSite {
     for (const name of names) {
       const hello = helloOf(name);
       this.nodes.set(name, {
-        ...{ name, instances: new Set(), sequence: 0, version: 0 },
+        name,
+        instances: new Set(),
+        sequence: 0,
+        version: 0,
         heartbeatMs: 1_000,
         heartbeatAtMs: this.#nowMs + this.#random.next() * 1_000,
         readingAtMs: this.#nowMs + this.#random.next() * READING_MS,
@@ -95,7 +102,12 @@ export class TimedSite {
     node.sequence += 1;
     const { name, sequence, version } = node;
     const message: Report = {
-      ...{ type: 'report', session: name, sequence, version, changed: [], gone: [] },
+      type: 'report',
+      session: name,
+      sequence,
+      version,
+      changed: [],
+      gone: [],
       ...fields,
     };
     this.#inputs.push({ type: 'childMessageReceived', child: name, message });
@@ -109,8 +121,14 @@ export class TimedSite {
     for (const id of unset) node.instances.delete(id);
     const changed = set.map(
       ({ id }): InstanceReport => ({
-        ...{ id, state: 'RUNNING', reason: '', node: '', endpoints: [], restarts: 0 },
-        ...{ sinceMs: this.#nowMs, exitCode: null },
+        id,
+        state: 'RUNNING',
+        reason: '',
+        node: '',
+        endpoints: [],
+        restarts: 0,
+        sinceMs: this.#nowMs,
+        exitCode: null,
       }),
     );
     const summary = summaryOfSimulatedNode(node.name, node.instances.size);

@@ -43,7 +43,14 @@ export function copyProgram(folder) {
   for (const path of built) copy(join('dist', path));
   const { name, version, description, license, type, engines, bin, dependencies } = manifest;
   const packed = {
-    ...{ name, version, description, license, type, engines, bin, dependencies },
+    name,
+    version,
+    description,
+    license,
+    type,
+    engines,
+    bin,
+    dependencies,
     bundleDependencies: Object.keys(dependencies),
     os: [process.platform],
     cpu: [process.arch],

@@ -343,16 +343,20 @@ describe('instances, nodes, tokens', () => {
 
 describe('decision records', () => {
   const record = (number: number): DecisionRecord => ({
-    ...{
-      number,
-      atMs: 1,
-      cause: 'create',
-      service: 'web',
-      instance: `web-${number}`,
-      replaces: null,
-      request: null,
-    },
-    ...{ seen: null, choice: 'n1', term: 1, leader: 'root', votes: [], before: '00', hash: '01' },
+    number,
+    atMs: 1,
+    cause: 'create',
+    service: 'web',
+    instance: `web-${number}`,
+    replaces: null,
+    request: null,
+    seen: null,
+    choice: 'n1',
+    term: 1,
+    leader: 'root',
+    votes: [],
+    before: '00',
+    hash: '01',
   });
 
   test('are listed, read and verified by a viewer', async () => {

@@ -127,11 +127,24 @@ export function optionElsewhere(error: string): string | undefined {
 }
 
 const KINDS_ELSEWHERE: Readonly<Record<string, string>> = {
-  ...{ pod: 'instances', po: 'instances', container: 'instances', alloc: 'instances' },
-  ...{ deployment: 'services', deploy: 'services', daemonset: 'services' },
-  ...{ statefulset: 'services', job: 'tasks', cronjob: 'tasks' },
-  ...{ configmap: 'configs', cm: 'configs', pv: 'volumes', pvc: 'volumes' },
-  ...{ machine: 'nodes', agent: 'nodes', member: 'nodes', site: 'clusters' },
+  pod: 'instances',
+  po: 'instances',
+  container: 'instances',
+  alloc: 'instances',
+  deployment: 'services',
+  deploy: 'services',
+  daemonset: 'services',
+  statefulset: 'services',
+  job: 'tasks',
+  cronjob: 'tasks',
+  configmap: 'configs',
+  cm: 'configs',
+  pv: 'volumes',
+  pvc: 'volumes',
+  machine: 'nodes',
+  agent: 'nodes',
+  member: 'nodes',
+  site: 'clusters',
 };
 
 /** The kind in Tendril for a kind of another tool. */

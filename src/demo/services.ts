@@ -29,8 +29,11 @@ export async function deploy(client: ApiClient): Promise<DemoDeployment> {
   const files = EXAMPLES.map((name) => join(EXAMPLES_DIRECTORY, name));
   const manifests = await readManifests(
     {
-      ...{ cwd: EXAMPLES_DIRECTORY, env: {}, home: '/' },
-      ...{ stdin: Readable.from([]), stderr: process.stderr },
+      cwd: EXAMPLES_DIRECTORY,
+      env: {},
+      home: '/',
+      stdin: Readable.from([]),
+      stderr: process.stderr,
     },
     files,
   );

@@ -27,8 +27,12 @@ const BLOCK = 512;
 const NAME_BYTES = 100;
 const TYPES = { file: '0', hardlink: '1', symlink: '2', folder: '5', other: '6' } as const;
 const KINDS: Readonly<Record<string, TarHeader['kind']>> = {
-  ...{ '': 'file', '0': 'file', '7': 'file' },
-  ...{ '1': 'hardlink', '2': 'symlink', '5': 'folder' },
+  '': 'file',
+  '0': 'file',
+  '7': 'file',
+  '1': 'hardlink',
+  '2': 'symlink',
+  '5': 'folder',
 };
 
 const DEVICE_TYPES: Readonly<Record<string, string>> = { '3': 'c', '4': 'b' };

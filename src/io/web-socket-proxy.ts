@@ -53,8 +53,10 @@ export function upgradeHeaders(request: IncomingMessage): Readonly<Record<string
   if (!isUpgrade(request)) return {};
   const { 'sec-websocket-key': key = '', 'sec-websocket-version': version = '' } = request.headers;
   return {
-    ...{ connection: 'Upgrade', upgrade: 'websocket' },
-    ...{ 'sec-websocket-key': key, 'sec-websocket-version': version },
+    connection: 'Upgrade',
+    upgrade: 'websocket',
+    'sec-websocket-key': key,
+    'sec-websocket-version': version,
   };
 }
 

@@ -149,7 +149,11 @@ export function newAgent(
         hasTasks: () => host.tasks.isUsed,
         open: async (agent) =>
           new TaskDriver({
-            ...{ clock, host: agent, logger: silentLogger, objects: noObjects, secrets: noSecrets },
+            clock,
+            host: agent,
+            logger: silentLogger,
+            objects: noObjects,
+            secrets: noSecrets,
             runtimes: [host.tasks.runtime(lifetime)],
           }),
       },

@@ -74,7 +74,10 @@ export class TaskPrograms {
       },
       list: async () =>
         [...this.#programs].map(([id, { exitCode, isRunning, request }]) => ({
-          ...{ id, running: isRunning, endpoints: [], note: request.note },
+          id,
+          running: isRunning,
+          endpoints: [],
+          note: request.note,
           exitCode: isRunning ? null : exitCode,
         })),
       start: async (request) => {

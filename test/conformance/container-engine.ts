@@ -35,12 +35,16 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
 
   function requestOf(id: string, fields: Fields, more: Partial<StartRequest> = {}): StartRequest {
     const spec = serviceSpecSchema.parse({
-      ...{ runtime: 'container', image, command: ['sleep', '1000000'] },
+      runtime: 'container',
+      image,
+      command: ['sleep', '1000000'],
       ...fields,
     });
     node.started.add(id);
     return {
-      ...{ assignment: { id, service: 'sample', spec }, hostPorts: {}, address: '127.0.0.1' },
+      assignment: { id, service: 'sample', spec },
+      hostPorts: {},
+      address: '127.0.0.1',
       onWarning: (warning) => warnings.push(warning),
       ...more,
     };

@@ -33,10 +33,15 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
   /** Starts an instance, and returns the output of a script in it. */
   async function run(id: string, script: string, fields: object = {}): Promise<string> {
     const spec = serviceSpecSchema.parse({
-      ...{ runtime: 'container', image: IMAGE, command: ['sleep', '1000000'], ...fields },
+      runtime: 'container',
+      image: IMAGE,
+      command: ['sleep', '1000000'],
+      ...fields,
     });
     const request: StartRequest = {
-      ...{ assignment: { id, service: 'db', spec }, hostPorts: {}, address: '127.0.0.1' },
+      assignment: { id, service: 'db', spec },
+      hostPorts: {},
+      address: '127.0.0.1',
       volumes: spec.volumes.map(({ name, path }) => ({ path, source: join(directory, name) })),
       placeImageVolumes: async () => join(directory, 'image-volumes'),
     };
@@ -113,7 +118,9 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
         volumes: [{ path: '/app', source: join(directory, 'data') }],
         onWarning: (warning) => warnings.push(warning),
       });
-      expect(warnings).toEqual([expect.stringContaining("the image's files were not copied to /app")]);
+      expect(warnings).toEqual([
+        expect.stringContaining("the image's files were not copied to /app"),
+      ]);
     });
 
     it('completes a copy that a crash has interrupted (D10)', async () => {

@@ -48,8 +48,11 @@ export class GuestFiles {
     // Instances get hard links, which cannot lead to another file system.
     const kernel = this.#paths.has('linux') ? 'linux' : this.#addLinux(guest.kernel);
     return {
-      ...{ runtime: 'vm' as const, kernel, initrd: this.add(guest.initrd) },
-      ...{ commandLine: LINUX_COMMAND_LINE, resources: { cpu: 1, memory: LINUX_MEMORY } },
+      runtime: 'vm' as const,
+      kernel,
+      initrd: this.add(guest.initrd),
+      commandLine: LINUX_COMMAND_LINE,
+      resources: { cpu: 1, memory: LINUX_MEMORY },
     };
   }
 
@@ -107,7 +110,8 @@ function programsOf(files: GuestFiles): Programs {
     serve: () => ({ ...files.linux(SERVE_HTTP), ports: [HTTP] }),
     serveWhen: (file) => ({
       ...files.linux(SERVE_HTTP_AT_POWER_BUTTON),
-      ...{ ports: [HTTP], env: { PRESS_WHEN: file } },
+      ports: [HTTP],
+      env: { PRESS_WHEN: file },
     }),
     tick: () =>
       files.unikernel(...numbers(2_000).flatMap((n) => [print(`tick ${n}\n`), x86.pause])),
@@ -137,7 +141,8 @@ function programsOf(files: GuestFiles): Programs {
       ),
     environment: (env) => ({
       ...files.linux('env; echo end'),
-      ...{ env, ports: [HTTP, { name: 'second-one', containerPort: 81 }] },
+      env,
+      ports: [HTTP, { name: 'second-one', containerPort: 81 }],
     }),
     printFile: unable,
     write: unable,

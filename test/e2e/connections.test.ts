@@ -185,7 +185,9 @@ test('users reach a service at each orchestrator that publishes it', async () =>
 test('services that are new in one request start near each other', async () => {
   const service = (name: string, spec: object) =>
     ({
-      ...{ apiVersion: 'tendril/v1', kind: 'Service', metadata: { name } },
+      apiVersion: 'tendril/v1',
+      kind: 'Service',
+      metadata: { name },
       spec: { runtime: 'process', command: ['sleep', '1000'], ...spec },
     }) as never;
   const resources = [

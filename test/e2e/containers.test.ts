@@ -217,7 +217,9 @@ print scalar <$server>;
 test('a container writes an object over its socket', async () => {
   await engine.makeBusyboxImage('tendril-test/writer:1');
   const mounts = ['/usr', '/lib', '/lib64'].map((source) => ({
-    ...{ source, target: source, readOnly: true },
+    source,
+    target: source,
+    readOnly: true,
   }));
   const spec = {
     runtime: 'container' as const,

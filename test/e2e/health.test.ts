@@ -56,7 +56,9 @@ test('a program is shown with an address only while it is ready, and restarted w
   await tell('/busy');
   const busy = await until('it is not ready', ({ ready }) => !ready);
   expect(busy).toMatchObject({
-    ...{ state: 'RUNNING', endpoints: [], restarts: 0 },
+    state: 'RUNNING',
+    endpoints: [],
+    restarts: 0,
     reason: 'readiness: GET /ready returned status 503',
   });
   const service = { phase: 'RUNNING', running: 0, reason: busy.reason };

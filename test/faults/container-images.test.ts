@@ -65,17 +65,19 @@ test('containers come from a private registry and an archive, while others say w
   await apply(
     login('lion'),
     service('store', 'exec httpd -f -p $PORT -h /etc', {
-      ...{ image: `${registry.repository}:1`, imageLogin: 'login' },
-      ...{
-        hostNetwork: true,
-        ports: [{ reach: 'services' }],
-        health: { readiness: { http: { path: '/release' } } },
-      },
+      image: `${registry.repository}:1`,
+      imageLogin: 'login',
+      hostNetwork: true,
+      ports: [{ reach: 'services' }],
+      health: { readiness: { http: { path: '/release' } } },
     }),
     service('meter', `while sleep 0.2; do echo $(${report.join('; ')}); done`, {
-      ...{ ...saved, hostNetwork: true, uses: [{ service: 'store' }] },
+      ...saved,
+      hostNetwork: true,
+      uses: [{ service: 'store' }],
       devices: [{ source: '/dev/zero', target: '/dev/meter' }],
-      ...{ tmpfs: [{ path: '/scratch' }], capabilities: { drop: ['ALL'] } },
+      tmpfs: [{ path: '/scratch' }],
+      capabilities: { drop: ['ALL'] },
     }),
     service('serial', 'true', { ...saved, devices: [{ source: '/dev/ttyUSB77' }] }),
     service('other', 'true', { ...saved, image: 'other:1' }),

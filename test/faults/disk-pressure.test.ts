@@ -58,8 +58,12 @@ test('a container gets a warning, stops on a low disk, and returns with room', a
     'head -c 2000000 /dev/zero >/layer; until rm /data/go; do sleep 0.2; done 2>&-; ' +
     'cat /dev/zero >/data/fill; sleep 1000000';
   const spec = {
-    ...{ runtime: 'container', image: IMAGE, command: ['sh', '-c', script], stopGrace: '1s' },
-    ...{ resources: { disk: '1Mi' }, volumes: [{ name: 'data', path: '/data' }] },
+    runtime: 'container',
+    image: IMAGE,
+    command: ['sh', '-c', script],
+    stopGrace: '1s',
+    resources: { disk: '1Mi' },
+    volumes: [{ name: 'data', path: '/data' }],
   };
   const manifest = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'hog' }, spec };
   await site.cliWithInput(JSON.stringify(manifest), '--context', 'root', 'apply', '-f', '-');

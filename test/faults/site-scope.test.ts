@@ -56,11 +56,14 @@ test('U7: a shop whose database is down gets no connection, and the root says wh
     resources: { cpu: 0.1, memory: '128Mi' },
   } as const;
   await site.apply('root', 'db', {
-    ...{ ...common, command: [process.execPath, '-e', DATABASE] },
-    ...{ ports: [{}], publish: [{ at: ['south/ulm'], port }] },
+    ...common,
+    command: [process.execPath, '-e', DATABASE],
+    ports: [{}],
+    publish: [{ at: ['south/ulm'], port }],
   });
   await site.apply('root', 'pos', {
-    ...{ ...common, command: [process.execPath, '-e', TILL] },
+    ...common,
+    command: [process.execPath, '-e', TILL],
     uses: [{ service: 'db' }],
   });
   for (const shop of ['ulm', 'graz']) await untilResponse(shop, shop);

@@ -148,7 +148,9 @@ beforeAll(async () => {
     return router ? network.addBehind(`${router}-router`, name) : network.add(name);
   };
   root = await startGroup({
-    ...{ voters: 3, clusters: { garching: 2, milan: 2 }, network: { add } },
+    voters: 3,
+    clusters: { garching: 2, milan: 2 },
+    network: { add },
     flags: (name) => (NODES.includes(name) ? ['--peer-port', '7444', '--label', 'db=yes'] : []),
     program: (name) => (/-\d$/.test(name) ? undefined : RECORDING),
   });

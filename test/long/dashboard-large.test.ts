@@ -60,7 +60,10 @@ afterAll(async () => {
 function summaryOf(number: number): Summary {
   const total = { cpuMilli: 4_000, memoryBytes: 2 ** 33, diskBytes: 2 ** 36 };
   const group = {
-    ...{ architecture: 'arm64', runtimes: ['process'], unclearLabels: [], radiusKm: 0 },
+    architecture: 'arm64',
+    runtimes: ['process'],
+    unclearLabels: [],
+    radiusKm: 0,
     labels: number === 1 ? { note: HTML } : {},
     position: { latitude: 42 + (number % 100) / 8, longitude: number / 400 },
     largest: total,

@@ -27,8 +27,11 @@ afterAll(async () => {
 
 test('all four commands work in a container', async () => {
   const spec = {
-    ...{ runtime: 'container', image: IMAGE, ports: [{ containerPort: 80 }] },
-    ...{ command: ['httpd', '-f', '-h', '/tmp'], tmpfs: [{ path: '/small', size: '1Mi' }] },
+    runtime: 'container',
+    image: IMAGE,
+    ports: [{ containerPort: 80 }],
+    command: ['httpd', '-f', '-h', '/tmp'],
+    tmpfs: [{ path: '/small', size: '1Mi' }],
   };
   const web = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'web' }, spec };
   await site.api('root').apply([web as never], { dryRun: false });

@@ -64,7 +64,10 @@ test('tasks take turns with the only device', async () => {
 test('a container without root keeps its device across a restart, and moves when it is unplugged', async () => {
   await engine.makeBusyboxImage('tendril-test/reader:1');
   await apply('Service', {
-    ...{ runtime: 'container', image: 'tendril-test/reader:1', user: '1000', stopGrace: 0 },
+    runtime: 'container',
+    image: 'tendril-test/reader:1',
+    user: '1000',
+    stopGrace: 0,
     command: ['sh', '-c', `${READ}; sleep 9999`],
     resources,
     disconnect: { lostAfter: '5m' },
@@ -101,7 +104,10 @@ test('a guest writes to a serial port of its node', async () => {
   for (const [name, file] of Object.entries(guest))
     await site.cli('--context', 'root', 'artifact', 'put', name, file);
   await apply('Service', {
-    ...{ runtime: 'vm', kernel: 'kernel', initrd: 'initrd', commandLine: LINUX_COMMAND_LINE },
+    runtime: 'vm',
+    kernel: 'kernel',
+    initrd: 'initrd',
+    commandLine: LINUX_COMMAND_LINE,
     resources: { ...resources, cpu: 1, memory: LINUX_MEMORY },
     placement: { node: 'gate-1' },
     stopGrace: 0,

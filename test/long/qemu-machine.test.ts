@@ -44,9 +44,15 @@ async function startMachine(awaitsGuest: boolean): Promise<QemuMachine> {
   execFileSync('mkfifo', [join(own, `${EVENTS_FILES}.in`)]);
   writeFileSync(join(own, `${EVENTS_FILES}.out`), '');
   const words = qemuArguments({
-    ...{ architecture: 'x86_64', hasKvm: false, memoryBytes: 32 * 2 ** 20, processors: 1 },
+    architecture: 'x86_64',
+    hasKvm: false,
+    memoryBytes: 32 * 2 ** 20,
+    processors: 1,
     kernel: { isLinux: false, hasInitrd: false, commandLine: '' },
-    ...{ disk: 'raw', firmware: null, ports: [], awaitsGuest },
+    disk: 'raw',
+    firmware: null,
+    ports: [],
+    awaitsGuest,
   });
   const environment = openSync(join(work, 'kernel'), 'r');
   const qemu = spawn('qemu-system-x86_64', words, {
@@ -64,7 +70,8 @@ async function startMachine(awaitsGuest: boolean): Promise<QemuMachine> {
 async function copyUntilPause(source: QemuMachine): Promise<QemuMachine> {
   const target = await startMachine(true);
   const request = (name: 'disk' | 'memory') => ({
-    ...{ signal, onProgress: () => undefined },
+    signal,
+    onProgress: () => undefined,
     connect: async () => {
       // On a slow link, QEMU needs several passes over the memory.
       await execute(0, 'migrate-set-parameters', { 'max-bandwidth': 500_000 });

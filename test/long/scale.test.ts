@@ -31,7 +31,9 @@ test('a new root gets the hello of a region with many instances in parts', () =>
   const { levels, root } = tree;
   SCENARIOS.join(tree);
   const spec = serviceSpecSchema.parse({
-    ...{ runtime: 'process', command: ['web'], replicas: limits.replicas },
+    runtime: 'process',
+    command: ['web'],
+    replicas: limits.replicas,
     resources: { cpu: 0.01, memory: '16Mi' },
   });
   for (const name of ['a', 'b']) root.request({ type: 'applyService', name, labels: {}, spec });

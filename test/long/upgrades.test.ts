@@ -245,11 +245,9 @@ test(
     onTestFinished(() => site.abandon());
     const expectUntouched = await runInstances(site, 4);
     const order = call({
-      ...{
-        url: `https://127.0.0.1:${site.root.port}`,
-        method: 'POST',
-        path: '/v1/replicas/upgrade',
-      },
+      url: `https://127.0.0.1:${site.root.port}`,
+      method: 'POST',
+      path: '/v1/replicas/upgrade',
       trust: identityOf(site, 'n4', 'replica-key.pem', 'replica.pem', 'ca.pem'),
       body: { step: 'prepare', version: '9.0.0', package: blobOfFile(good) },
     });

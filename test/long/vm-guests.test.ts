@@ -154,7 +154,8 @@ test('a guest can fill its memory, and a port is open although it closes each co
   const fill = 'mount -t tmpfs -o size=1G memory /tmp; dd if=/dev/zero of=/tmp/a bs=1M count=170';
   const { request } = await node.start('guest-1', {
     ...files.linux(`${fill} && { nc -ll -p 80 -e true & echo full; }`),
-    ...{ resources: { memory: '256Mi' }, ports: [{ containerPort: 80 }] },
+    resources: { memory: '256Mi' },
+    ports: [{ containerPort: 80 }],
   });
   await node.linesUntil('guest-1', (line) => line === 'full');
   const { ports } = request.assignment.spec;

@@ -70,7 +70,10 @@ async function start(source: string, fields: object = {}) {
   const spec = serviceSpecSchema.parse({ runtime: 'wasm', module: 'main.wasm', ...fields });
   const ended = new Promise<RuntimeExit>((resolve) => listeners.set(id, resolve));
   await tasks.start({
-    ...{ assignment: { id, service: 'sample', spec }, hostPorts: {}, address: '', note: '' },
+    assignment: { id, service: 'sample', spec },
+    hostPorts: {},
+    address: '',
+    note: '',
     artifacts: [{ path: 'main.wasm', source }],
   });
   return { id, ended };

@@ -9,7 +9,13 @@ export function archiveOf(contents: ArchiveContents): AsyncIterable<Uint8Array> 
   const entries = Object.entries(contents).map(([path, given]): TarEntry => {
     const bytes = Buffer.from(typeof given === 'string' ? given : '');
     return {
-      ...{ path, uid: 0, gid: 0, modifiedMs: 0, target: '', bytes: bytes.length, content: [bytes] },
+      path,
+      uid: 0,
+      gid: 0,
+      modifiedMs: 0,
+      target: '',
+      bytes: bytes.length,
+      content: [bytes],
       ...(given === null ? { kind: 'folder', mode: 0o755 } : { kind: 'file', mode: 0o644 }),
       ...(typeof given === 'object' && given),
     };

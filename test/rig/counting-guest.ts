@@ -44,9 +44,14 @@ export async function startCountingGuest(site: Deployment, more: object): Promis
     }),
   );
   const spec = {
-    ...{ runtime: 'vm', kernel: 'kernel', initrd: 'initrd', disk: 'disk' },
-    ...{ commandLine: LINUX_COMMAND_LINE, ports: [{ containerPort: 80 }] },
-    ...{ resources: { cpu: 1, memory: LINUX_MEMORY }, ...more },
+    runtime: 'vm',
+    kernel: 'kernel',
+    initrd: 'initrd',
+    disk: 'disk',
+    commandLine: LINUX_COMMAND_LINE,
+    ports: [{ containerPort: 80 }],
+    resources: { cpu: 1, memory: LINUX_MEMORY },
+    ...more,
   };
   const manifest = {
     apiVersion: 'tendril/v1',

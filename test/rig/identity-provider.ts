@@ -58,7 +58,10 @@ export class IdentityProvider {
       cookies: { keys: [randomUUID()] },
       features: { deviceFlow: { enabled: true }, devInteractions: { enabled: false } },
       ttl: {
-        ...{ AccessToken: 600, DeviceCode: 600, Grant: 3_600, RefreshToken: 3_600 },
+        AccessToken: 600,
+        DeviceCode: 600,
+        Grant: 3_600,
+        RefreshToken: 3_600,
         IdToken: () => this.idTokenSeconds,
       },
       findAccount: (_context, sub) => {

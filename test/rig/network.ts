@@ -250,8 +250,10 @@ export class Network {
     const key = `${from} ${to}`;
     const numberOf = (name: string) => must(this.#numbers.get(name), `a host ${name}`);
     const link = this.#links.get(key) ?? {
-      ...{ from: numberOf(from), to: numberOf(to) },
-      ...{ delayMs: 0, isCut: false },
+      from: numberOf(from),
+      to: numberOf(to),
+      delayMs: 0,
+      isCut: false,
     };
     this.#links.set(key, link);
     return link;

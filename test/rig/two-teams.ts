@@ -68,16 +68,25 @@ export class Team {
   /** A server that answers with the password of the team. */
   applyDb(node: string, sharedWith?: readonly string[]): Promise<string> {
     return this.apply('Service', 'db', {
-      ...{ runtime: 'python', script: SERVER, secrets: [{ name: 'db' }], sharedWith, resources },
-      ...{ ports: [{ reach: 'services' }], placement: { node } },
+      runtime: 'python',
+      script: SERVER,
+      secrets: [{ name: 'db' }],
+      sharedWith,
+      resources,
+      ports: [{ reach: 'services' }],
+      placement: { node },
     });
   }
 
   /** A client that prints each answer of `service`, which it finds by its host name. */
   applyClient(name: string, service: string, node: string): Promise<string> {
     return this.apply('Service', name, {
-      ...{ runtime: 'python', script: CLIENT, args: [service], resources },
-      ...{ uses: [{ service }], placement: { node } },
+      runtime: 'python',
+      script: CLIENT,
+      args: [service],
+      resources,
+      uses: [{ service }],
+      placement: { node },
     });
   }
 

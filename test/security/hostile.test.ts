@@ -123,8 +123,13 @@ async function attack(
   meanwhile?: () => Promise<void>,
 ) {
   const init: AttackInit = {
-    ...{ attack: name, connections, port: site.root.port ?? 0, seconds: meanwhile ? 600 : SECONDS },
-    ...{ identity: mallory, victim: 'root-1', token: viewer },
+    attack: name,
+    connections,
+    port: site.root.port ?? 0,
+    seconds: meanwhile ? 600 : SECONDS,
+    identity: mallory,
+    victim: 'root-1',
+    token: viewer,
   };
   const run = runProgram([process.execPath, attacker, JSON.stringify(init)]);
   let isOver = false;
@@ -205,8 +210,10 @@ test('certificates of non-members are refused by every route', async () => {
     'that is missing': undefined,
   };
   const upgrade = {
-    ...{ connection: 'Upgrade', upgrade: 'websocket' },
-    ...{ 'sec-websocket-version': '13', 'sec-websocket-key': 'AAAAAAAAAAAAAAAAAAAAAA==' },
+    connection: 'Upgrade',
+    upgrade: 'websocket',
+    'sec-websocket-version': '13',
+    'sec-websocket-key': 'AAAAAAAAAAAAAAAAAAAAAA==',
   };
   const routes = [
     ...['/mqtt', '/peer', '/v1/streams/x1', '/v1/replicas/streams/root-1'].map((path) => ({
@@ -221,7 +228,10 @@ test('certificates of non-members are refused by every route', async () => {
       '/v1/replicas/move',
       '/v1/apply',
     ].map((path) => ({
-      ...{ path, method: 'POST', headers: {}, body: '{"csrPem":"-----BEGIN "}' },
+      path,
+      method: 'POST',
+      headers: {},
+      body: '{"csrPem":"-----BEGIN "}',
     })),
     ...['/v1/status', '/v1/services', '/v1/watch', '/metrics'].map((path) => ({
       path,

@@ -77,7 +77,9 @@ beforeAll(async () => {
   await provider.replaceKey();
   await declare('Namespace', 'shop', {});
   await declare('RoleBinding', 'shop', {
-    ...{ role: 'developer', groups: ['shop-team'], namespaces: ['shop'] },
+    role: 'developer',
+    groups: ['shop-team'],
+    namespaces: ['shop'],
   });
 });
 

@@ -44,8 +44,11 @@ test(
       'echo "$PASSWORD" >> data/seen; echo $TENDRIL_NAMESPACE $(cat data/seen); exec sleep 1000000';
     for (const team of [shop, blog])
       await team.apply('Service', 'agent', {
-        ...{ runtime: 'process', command: ['sh', '-c', script], replicas: 'per-node' },
-        ...{ secrets: [{ name: 'db' }], volumes: [{ name: 'data', path: 'data' }] },
+        runtime: 'process',
+        command: ['sh', '-c', script],
+        replicas: 'per-node',
+        secrets: [{ name: 'db' }],
+        volumes: [{ name: 'data', path: 'data' }],
       });
     for (const team of [shop, blog]) {
       const line = `${team.namespace} of-${team.namespace}`;

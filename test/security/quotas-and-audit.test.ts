@@ -114,8 +114,12 @@ test('a flood of refused requests writes nothing, and starves neither users nor 
   });
   const [before, linesBefore] = [await traces(), site.root.log.length];
   const init: AttackInit = {
-    ...{ attack: 'refused requests', connections: 48, port: site.root.port ?? 0, seconds: 600 },
-    ...{ token: ann, requests: FLOOD_REQUESTS },
+    attack: 'refused requests',
+    connections: 48,
+    port: site.root.port ?? 0,
+    seconds: 600,
+    token: ann,
+    requests: FLOOD_REQUESTS,
   };
   const flood = runProgram([process.execPath, attacker, JSON.stringify(init)]);
   let isOver = false;

@@ -58,8 +58,10 @@ function regularExpressionsOf(file: ParsedFile): { at: string; pattern: RegExp }
 
 /** Without timeouts, recheck counts only steps, so its verdict does not depend on the load. */
 const NO_TIMEOUTS = {
-  ...{ timeout: null, seedingTimeout: null },
-  ...{ incubationTimeout: null, attackTimeout: null },
+  timeout: null,
+  seedingTimeout: null,
+  incubationTimeout: null,
+  attackTimeout: null,
 };
 
 /** Null if the time of a match is linear in its input. */

@@ -25,7 +25,9 @@ const membersOf = ({ home }: FormationWorld) =>
 
 const settle = (world: FormationWorld) =>
   world.settle(() => whyNotFormed(world), {
-    ...{ withinMs: 10 * MINUTE_MS, restMs: 5_000, everyMs: 1_000 },
+    withinMs: 10 * MINUTE_MS,
+    restMs: 5_000,
+    everyMs: 1_000,
   });
 
 const SEEDS = Array.from({ length: series(1, 100) }, (_, at) => at + 1);

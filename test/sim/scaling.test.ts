@@ -14,11 +14,16 @@ const SEEDS = Array.from({ length: series(3, 100) }, (_, at) => at + 1);
 
 test.each(SEEDS)('services run on while a cluster grows and shrinks, seed %i', async (seed) => {
   const world = new FormationWorld({
-    ...{ ...formationKnobsOf(seed), nodes: 6, faults: [], lossRate: 0 },
+    ...formationKnobsOf(seed),
+    nodes: 6,
+    faults: [],
+    lossRate: 0,
   });
   const settledWith = async (nodes: number) => {
     await world.settle(() => whyNotFormed(world), {
-      ...{ withinMs: 10 * MINUTE_MS, restMs: 5_000, everyMs: 1_000 },
+      withinMs: 10 * MINUTE_MS,
+      restMs: 5_000,
+      everyMs: 1_000,
     });
     const { formations } = must(world.home.process, 'a leader').core.state;
     expect(formations.clusters.get('milan-north-m1')?.formation.members).toHaveLength(nodes);

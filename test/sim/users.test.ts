@@ -49,7 +49,9 @@ async function twoSites(): Promise<Scenario> {
   for (const [at, position] of [WEST, EAST].entries())
     for (const name of ['a', 'b', 'c'])
       s.world.addNode(s.world.orchestrator(`c${at + 1}`), name, {
-        ...{ position, runtimes: ['process'], architecture: 'amd64' },
+        position,
+        runtimes: ['process'],
+        architecture: 'amd64',
       });
   for (const node of s.world.nodes) {
     await s.world.join(node);

@@ -21,15 +21,24 @@ interface Quantity {
 
 const QUANTITIES: readonly Quantity[] = [
   {
-    ...{ name: 'memory', unit: 'MB', tolerance: 16, survivesRestart: false },
+    name: 'memory',
+    unit: 'MB',
+    tolerance: 16,
+    survivesRestart: false,
     read: ({ pid }) => readUsage(pid).residentBytes / 1e6,
   },
   {
-    ...{ name: 'disk', unit: 'MB', tolerance: 16, survivesRestart: true },
+    name: 'disk',
+    unit: 'MB',
+    tolerance: 16,
+    survivesRestart: true,
     read: ({ directory }) => measureFolder(directory) / 1e6,
   },
   {
-    ...{ name: 'open files', unit: 'files', tolerance: 4, survivesRestart: false },
+    name: 'open files',
+    unit: 'files',
+    tolerance: 4,
+    survivesRestart: false,
     read: ({ pid }) => readdirSync(`/proc/${pid}/fd`).length,
   },
 ];

@@ -116,8 +116,12 @@ export class Workload {
       id: `run-${round}-${at}`,
       name: 'count',
       spec: {
-        ...{ ...PROGRAM, runtime: 'process' as const, command: ['seq', '100'] },
-        ...{ parallel: 2, retries: 5, retryAfter: '1s' },
+        ...PROGRAM,
+        runtime: 'process' as const,
+        command: ['seq', '100'],
+        parallel: 2,
+        retries: 5,
+        retryAfter: '1s',
       },
     }));
     await this.#wait('the runs are submitted', () => this.#api().runs.submit(runs));

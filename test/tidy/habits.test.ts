@@ -40,6 +40,10 @@ test('tests wait for what happens, not for time to pass', () => {
   ).toEqual([]);
 });
 
+test('no object literal is spread into another one, which would only save lines', () => {
+  expect(where(/\.\.\.\{/)).toEqual([]);
+});
+
 test('nothing is left for later', () => {
   const later = new RegExp(['TO', 'DO\\b|FIX', 'ME\\b|X', 'XX\\b'].join(''));
   expect(files.filter(({ text }) => later.test(text)).map(({ path }) => path)).toEqual([]);

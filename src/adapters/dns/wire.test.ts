@@ -9,7 +9,10 @@ const QUESTION = { type: 'A', name: 'web.edge.example.org', class: 'IN' } as con
 
 function query(changes: Partial<Packet> = {}): Buffer {
   return encode({
-    ...{ type: 'query', id: 4711, flags: RECURSION_DESIRED, questions: [QUESTION] },
+    type: 'query',
+    id: 4711,
+    flags: RECURSION_DESIRED,
+    questions: [QUESTION],
     ...changes,
   });
 }
@@ -111,7 +114,9 @@ describe('an answer', () => {
   const found = (count: number): DnsAnswer => ({
     ...emptyAnswer('NOERROR'),
     answers: Array.from({ length: count }, (_, at) => ({
-      ...{ type: 'A', name: QUESTION.name, ttl: 5 },
+      type: 'A',
+      name: QUESTION.name,
+      ttl: 5,
       data: `203.0.113.${at}`,
     })),
     isForNetwork: true,

@@ -15,7 +15,9 @@ const PORTS = [
 ] as const;
 
 const destination = (instance: string, address: string): Destination => ({
-  ...{ instance, address, port: 31_000 },
+  instance,
+  address,
+  port: 31_000,
   ports: [...PORTS],
 });
 
@@ -34,7 +36,10 @@ const directoryOf = (
   service: string,
   destinations: readonly Destination[] = [],
 ): ServiceDirectory => ({
-  ...{ service, moves: [], measured: [], startsOnDemand: false },
+  service,
+  moves: [],
+  measured: [],
+  startsOnDemand: false,
   destinations: [...destinations],
   ...(service === 'local' && { staysInSite: true }),
 });

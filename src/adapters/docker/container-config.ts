@@ -178,7 +178,10 @@ export function withImageVolumes(
 ): ContainerConfig {
   const { HostConfig, Labels } = config.body;
   const added = volumes.map(({ path, source }) => ({
-    ...{ Type: 'bind', Source: source, Target: path, ReadOnly: false },
+    Type: 'bind',
+    Source: source,
+    Target: path,
+    ReadOnly: false,
   }));
   const body = {
     ...config.body,

@@ -33,7 +33,9 @@ const requestSchema = z.object({
   HostConfig: z.extend(hostConfigSchema, {
     Mounts: listOf(
       z.object({
-        ...{ Type: z.string(), Source: source, Target: z.string() },
+        Type: z.string(),
+        Source: source,
+        Target: z.string(),
         ReadOnly: z._default(z.boolean(), false),
       }),
     ),
@@ -44,8 +46,11 @@ const inspectionSchema = z.object({
   HostConfig: hostConfigSchema,
   Mounts: listOf(
     z.object({
-      ...{ Type: z.string(), Source: source, Destination: z.string() },
-      ...{ Name: source, RW: z.boolean() },
+      Type: z.string(),
+      Source: source,
+      Destination: z.string(),
+      Name: source,
+      RW: z.boolean(),
     }),
   ),
 });

@@ -81,8 +81,15 @@ export class ContainerInstances {
     { fingerprint, endpoints }: Pick<ContainerInstance, 'fingerprint' | 'endpoints'>,
   ): ContainerInstance {
     const instance: ContainerInstance = {
-      ...{ id, containerId, fingerprint, endpoints, phase: 'ended' },
-      ...{ diedEarly: false, outOfMemory: false, pid: 0, gateway: '' },
+      id,
+      containerId,
+      fingerprint,
+      endpoints,
+      phase: 'ended',
+      diedEarly: false,
+      outOfMemory: false,
+      pid: 0,
+      gateway: '',
       endedAt: undefined,
     };
     this.#instances.set(id, instance);

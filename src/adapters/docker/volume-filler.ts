@@ -61,7 +61,9 @@ async function copyFromImage(
   succeeded(await engine.calls.call({ method: 'POST', path: '/volumes/create', body }));
   const Mounts = [{ Type: 'volume', Source: name, Target: path }];
   const outcome = await engine.createContainer(name, {
-    ...{ Image, User: '0', Entrypoint: ['/dev/null'] },
+    Image,
+    User: '0',
+    Entrypoint: ['/dev/null'],
     HostConfig: { Mounts, NetworkMode: 'none' },
   });
   if (outcome.kind !== 'created')

@@ -48,7 +48,9 @@ export class FileNodeFiles implements NodeFiles {
 
   async #writeSecret(folder: string, name: string, values: Values): Promise<void> {
     const files = Object.entries(values).map(([key, text]) => ({
-      ...{ path: `${name}/${key}`, text, onChange: 'none' as const },
+      path: `${name}/${key}`,
+      text,
+      onChange: 'none' as const,
     }));
     const [inMemory] = this.#secrets.write(name, files, null).folders;
     if (!inMemory) return;

@@ -65,7 +65,9 @@ const fixture = (cgroups?: Cgroups, asked: { isolation?: 'none' } = {}): Runtime
       createProcessRuntime(
         { clock, cgroups },
         {
-          ...{ directory, nodeUid, volumes: `${directory}.data/volumes` },
+          directory,
+          nodeUid,
+          volumes: `${directory}.data/volumes`,
           isIsolationOptional: asked.isolation === 'none',
         },
       ),

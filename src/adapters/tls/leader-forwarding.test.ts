@@ -90,12 +90,10 @@ it('forwards method, path, body and token, and returns the answer unchanged', as
   const answer = await ask(follower, '/v1/apply?dryRun=true', { method: 'POST', body: '{"a":1}' });
   expect(answer.status).toBe(418);
   expect(JSON.parse(answer.text)).toMatchObject({
-    ...{
-      method: 'POST',
-      url: '/v1/apply?dryRun=true',
-      body: '{"a":1}',
-      authorization: 'Bearer secret',
-    },
+    method: 'POST',
+    url: '/v1/apply?dryRun=true',
+    body: '{"a":1}',
+    authorization: 'Bearer secret',
     [FORWARDED_HEADER]: 'b2',
   });
 });

@@ -7,7 +7,10 @@ const CONFIRM = `process.send('confirmed'); ${WAIT}`;
 async function trialOf(script: string, changes: Partial<TrialInit> = {}) {
   let isAccepted = false;
   const failure = await runTrial({
-    ...{ words: ['-e', script], env: {}, timeoutMs: 60_000, stopped: new AbortController().signal },
+    words: ['-e', script],
+    env: {},
+    timeoutMs: 60_000,
+    stopped: new AbortController().signal,
     accept: async () => {
       isAccepted = true;
     },

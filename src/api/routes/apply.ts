@@ -163,7 +163,9 @@ async function applyTopologies(
   return resources.map(({ kind, metadata: { name } }, index) => {
     if (!outcome.ok)
       return {
-        ...{ kind, name, effect: 'refused' },
+        kind,
+        name,
+        effect: 'refused',
         error: errorBody(refusalError(outcome.error)).error,
       };
     const effect = outcome.value.effects?.[index] ?? 'unchanged';

@@ -88,9 +88,20 @@ function runTeam(backend: MemoryBackend, subject: Subject): void {
     backend.putEvent('created', about);
   backend.putEvent('connected', 'node/node');
   backend.records.push({
-    ...{ number: backend.records.length + 1, atMs: 0, cause: 'create', service, instance },
-    ...{ replaces: null, request: null, seen: null, choice: 'node', before: '', hash: '' },
-    ...{ term: 1, leader: 'root', votes: [] },
+    number: backend.records.length + 1,
+    atMs: 0,
+    cause: 'create',
+    service,
+    instance,
+    replaces: null,
+    request: null,
+    seen: null,
+    choice: 'node',
+    before: '',
+    hash: '',
+    term: 1,
+    leader: 'root',
+    votes: [],
   });
 }
 
@@ -109,7 +120,11 @@ function allComponents(): RigOptions {
     formations: { formationOf: fail, found: fail, reportProblem: fail },
     upgrades: { send: fail, carryOut: fail, expectRestart: () => undefined },
     blobs: {
-      ...{ checkChild: fail, readOwn: fail, obtain: fail, obtainFrom: fail, objectUsesOf: fail },
+      checkChild: fail,
+      readOwn: fail,
+      obtain: fail,
+      obtainFrom: fail,
+      objectUsesOf: fail,
       childReads: {
         allowObject: () => false,
         allowPackage: () => undefined,

@@ -34,7 +34,9 @@ export function openWebSocket<T>(
       end();
     }, ms);
   const socket = new WebSocket(url, {
-    ...{ ...SOCKET_OPTIONS, agent, headers: { authorization: `Bearer ${token}` } },
+    ...SOCKET_OPTIONS,
+    agent,
+    headers: { authorization: `Bearer ${token}` },
     // The request is sent as soon as the handshake of TLS is complete.
     finishRequest: (request) =>
       request.end(() => {

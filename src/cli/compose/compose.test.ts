@@ -66,7 +66,9 @@ describe('known applications', () => {
       health: {
         readiness: {
           command: ['mysqladmin', 'ping', '-h', 'localhost'],
-          ...{ interval: 5_000, timeout: 3_000, threshold: 10 },
+          interval: 5_000,
+          timeout: 3_000,
+          threshold: 10,
         },
       },
     });

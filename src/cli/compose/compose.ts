@@ -24,7 +24,12 @@ export interface ComposeContext {
 
 export interface ConvertedResource {
   /** A manifest of Tendril. */
-  readonly value: { readonly kind: string; readonly spec: unknown };
+  readonly value: {
+    readonly apiVersion: string;
+    readonly kind: string;
+    readonly metadata: object;
+    readonly spec: unknown;
+  };
   /** The field of the Compose file for a field of the manifest. */
   placeOf(path: Place['path']): Place;
 }
@@ -38,7 +43,10 @@ export function convertCompose(
   const contents = new ContentsReader(place, { ...context, declared: file });
   const drafts = Object.entries(file.services).map(([key, service]) =>
     draftOf(key, service, {
-      ...{ contents, context, place: place.at('services', key), volumes: file.volumes },
+      contents,
+      context,
+      place: place.at('services', key),
+      volumes: file.volumes,
     }),
   );
   const neighbours = new Neighbours(drafts);
@@ -66,7 +74,10 @@ function portsFor(draft: Draft, neighbours: Neighbours<Draft>): DeclaredPort[] {
   const used = neighbours.usedPortsOf(draft, numbers).map(
     (containerPort): DeclaredPort =>
       tcp.find((port) => port.containerPort === containerPort) ?? {
-        ...{ name: `tcp-${containerPort}`, containerPort, protocol: 'tcp', reach: 'services' },
+        name: `tcp-${containerPort}`,
+        containerPort,
+        protocol: 'tcp',
+        reach: 'services',
       },
   );
   const all = [...used, ...declared.filter((port) => !used.includes(port))];
@@ -118,7 +129,9 @@ function convertedService(
   labels[PROJECT_LABEL] = project;
   return {
     value: {
-      ...{ apiVersion: API_VERSION, kind: 'Service', metadata: { name, labels } },
+      apiVersion: API_VERSION,
+      kind: 'Service',
+      metadata: { name, labels },
       spec: { ...spec, ports, uses, health: readinessOf(spec.health, ports) },
     },
     placeOf([section, field = '', key]) {
@@ -148,8 +161,10 @@ function convertedContents(
 ): ConvertedResource {
   return {
     value: {
-      ...{ apiVersion: API_VERSION, kind: section === 'secrets' ? 'Secret' : 'Config' },
-      ...{ metadata: { name, labels: { [PROJECT_LABEL]: project } }, spec: { data } },
+      apiVersion: API_VERSION,
+      kind: section === 'secrets' ? 'Secret' : 'Config',
+      metadata: { name, labels: { [PROJECT_LABEL]: project } },
+      spec: { data },
     },
     placeOf: () => place.at(section, source),
   };

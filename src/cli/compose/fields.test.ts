@@ -84,7 +84,9 @@ describe('fields', () => {
         health: {
           readiness: {
             command: ['/bin/sh', '-c', 'curl -f localhost || exit 1'],
-            ...{ interval: 30_000, timeout: 30_000, threshold: 3 },
+            interval: 30_000,
+            timeout: 30_000,
+            threshold: 3,
           },
         },
       },

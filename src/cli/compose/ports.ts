@@ -65,7 +65,9 @@ function publishedPorts(port: string | number | LongPort, place: Place): Unnamed
     );
   else
     return inside.map((containerPort, index) => ({
-      ...{ containerPort, name, protocol },
+      containerPort,
+      name,
+      protocol,
       ...(outside && { hostPort: outside[index] }),
       ...(LOOPBACK.test(address) && { reach: 'node' }),
     }));

@@ -51,7 +51,12 @@ export function draftOf(
   const architecture = platform?.replace(/^linux\//, '');
   const configs = contents.usesOf('configs', service.configs, place);
   const spec = {
-    ...{ runtime: 'container', image, entrypoint, command, workingDir, user },
+    runtime: 'container',
+    image,
+    entrypoint,
+    command,
+    workingDir,
+    user,
     env: Object.fromEntries(
       Object.entries(env).map(([name, value]) => [name, escapeTemplates(value)]),
     ),

@@ -20,8 +20,10 @@ export function envFilesOf({ env_file: files = [] }: ComposeService, place: Plac
     return typeof file === 'string'
       ? { path: file, need: 'always', isRaw: false, place: at }
       : {
-          ...{ path: file.path, need: file.required ? 'always' : 'ifPresent' },
-          ...{ isRaw: file.format === 'raw', place: at },
+          path: file.path,
+          need: file.required ? 'always' : 'ifPresent',
+          isRaw: file.format === 'raw',
+          place: at,
         };
   });
 }

@@ -34,7 +34,9 @@ export async function readModuleFile(
   return ok({
     spec: { ...rest, module, artifacts: all },
     artifact: {
-      ...{ apiVersion: API_VERSION, kind: 'Artifact', metadata: { name, labels: {} } },
+      apiVersion: API_VERSION,
+      kind: 'Artifact',
+      metadata: { name, labels: {} },
       spec: { ...blob, folder: false },
     },
     contentsPath,

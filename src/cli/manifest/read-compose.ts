@@ -61,7 +61,9 @@ function inOrder(
 ): ErrorDetail[] {
   return findings
     .map(({ field, message, path }) => ({
-      ...{ field, message, file: source.name },
+      field,
+      message,
+      file: source.name,
       ...document.placeOf(path, true),
     }))
     .sort((one, other) => one.line - other.line || one.column - other.column);

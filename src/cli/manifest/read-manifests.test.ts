@@ -14,8 +14,11 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true }));
 
 const shellWith = (stdin = '') => ({
-  ...{ cwd: directory, home: directory, env: {} },
-  ...{ stdin: Readable.from([Buffer.from(stdin)]), stderr: new PassThrough() },
+  cwd: directory,
+  home: directory,
+  env: {},
+  stdin: Readable.from([Buffer.from(stdin)]),
+  stderr: new PassThrough(),
 });
 
 async function read(text: string) {

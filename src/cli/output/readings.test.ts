@@ -4,9 +4,12 @@ import { formatReadings } from './readings.ts';
 const viewOf = (cpuMilli: (number | null)[]) => {
   const steady = (value: number) => cpuMilli.map((cpu) => (cpu === null ? null : value));
   const series = {
-    ...{ cpuMilli, totalCpuMilli: steady(2000) },
-    ...{ memoryBytes: steady(2 ** 29), totalMemoryBytes: steady(2 ** 31) },
-    ...{ diskPercent: steady(60), loadPercent: steady(120) },
+    cpuMilli,
+    totalCpuMilli: steady(2000),
+    memoryBytes: steady(2 ** 29),
+    totalMemoryBytes: steady(2 ** 31),
+    diskPercent: steady(60),
+    loadPercent: steady(120),
   };
   return { firstMs: 0, stepMs: 60_000, series };
 };

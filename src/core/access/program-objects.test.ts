@@ -9,8 +9,12 @@ const USES = [
 ];
 const programAt = (level: number) => new ProgramObjects(USES, { namespace: 'shop', level });
 const object = (key: string, ...sharedWith: string[]) => ({
-  ...{ key, sharedWith },
-  ...{ sha256: '', bytes: 0, version: 1, updatedAtMs: 0 },
+  key,
+  sharedWith,
+  sha256: '',
+  bytes: 0,
+  version: 1,
+  updatedAtMs: 0,
 });
 
 test('a pattern stays within one namespace', () => {

@@ -110,7 +110,11 @@ class CheckedInstance {
 
 const http = { http: {} };
 const FOUND: RecoveredInstance = {
-  ...{ id: ID, runtime: 'process', running: true, exitCode: null, endpoints: ENDPOINTS },
+  id: ID,
+  runtime: 'process',
+  running: true,
+  exitCode: null,
+  endpoints: ENDPOINTS,
 };
 
 test.each<[string, object, Program, number, readonly string[]]>([

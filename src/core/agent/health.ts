@@ -203,8 +203,13 @@ export class HealthChecks {
 function newCheck(kind: CheckKind, pauseMs: number, nowMs: number): RepeatedCheck {
   const nextAtMs = nowMs + pauseMs;
   return {
-    ...{ kind, sinceMs: nowMs, isFirst: false, request: null },
-    ...{ failures: 0, nextAtMs, pauseMs },
+    kind,
+    sinceMs: nowMs,
+    isFirst: false,
+    request: null,
+    failures: 0,
+    nextAtMs,
+    pauseMs,
   };
 }
 

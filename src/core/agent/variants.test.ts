@@ -6,7 +6,8 @@ import { TestNode } from './testing.ts';
 
 const container = { runtime: 'container', image: 'web:1' };
 const processFor = (architecture: string) => ({
-  ...{ runtime: 'process', architecture },
+  runtime: 'process',
+  architecture,
   command: [`./web-${architecture}`],
 });
 const variants = [container, processFor('arm64'), processFor('x86_64')];

@@ -9,8 +9,12 @@ import { addReadings, ReadingHistory } from './reading-history.ts';
 const MINUTE_MS = 60_000;
 const DAY_MS = 1440 * MINUTE_MS;
 const READING: Reading = {
-  ...{ cpuMilli: 250, totalCpuMilli: 17_000, memoryBytes: 2 ** 20, totalMemoryBytes: 20 * 2 ** 30 },
-  ...{ diskPercent: 40, loadPercent: 250 },
+  cpuMilli: 250,
+  totalCpuMilli: 17_000,
+  memoryBytes: 2 ** 20,
+  totalMemoryBytes: 20 * 2 ** 30,
+  diskPercent: 40,
+  loadPercent: 250,
 };
 
 test('round capacities stay exact, and any amount stays within 0.2 %', () => {
@@ -22,8 +26,10 @@ test('round capacities stay exact, and any amount stays within 0.2 %', () => {
       for (const [kept] of [cpuMilli, memoryBytes])
         expect(Math.abs(Number(kept) - amount)).toBeLessThanOrEqual(0.002 * amount);
       expect(others).toEqual({
-        ...{ totalCpuMilli: [17_000], totalMemoryBytes: [20 * 2 ** 30] },
-        ...{ diskPercent: [40], loadPercent: [250] },
+        totalCpuMilli: [17_000],
+        totalMemoryBytes: [20 * 2 ** 30],
+        diskPercent: [40],
+        loadPercent: [250],
       });
     }),
   );

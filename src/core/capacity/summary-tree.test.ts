@@ -9,7 +9,12 @@ function unlike(number: number, { cpuMilli = 1_000 + number, load = 0.5 } = {}) 
   const name = `n${number}`;
   const total = { cpuMilli, memoryBytes: 2 ** 30 + number, diskBytes: 0 };
   const summary = summaryOfNode({
-    ...{ name, total, free: total, load, architecture: 'amd64', runtimes: ['process'] },
+    name,
+    total,
+    free: total,
+    load,
+    architecture: 'amd64',
+    runtimes: ['process'],
     labels: { serial: name, tier: 'edge' },
     position: { latitude: 48 + (number % 10) / 10, longitude: 11 + number / 1_000 },
   });

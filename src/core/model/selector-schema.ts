@@ -16,6 +16,9 @@ export function checkSelect(context: z.core.ParsePayload<{ select?: string | und
   const selector = parseSelector(select);
   if (!selector.ok)
     context.issues.push({
-      ...{ code: 'custom', path: ['select'], message: selector.error, input: select },
+      code: 'custom',
+      path: ['select'],
+      message: selector.error,
+      input: select,
     });
 }

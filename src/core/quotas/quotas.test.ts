@@ -315,7 +315,8 @@ it('objects, artifacts and the outputs of tasks count as disk', () => {
 it('topologies count with their nodes, and with the max of their scaling policies (QU3)', () => {
   const site = new QuotaSite({ nodes: 5 });
   const topology = (name: string, count: number) => ({
-    ...{ name, labels: {} },
+    name,
+    labels: {},
     spec: topologySpecSchema.parse({ regions: { r: { c: { select: 'a=b', count } } } }),
   });
   const policy = (max: number) =>

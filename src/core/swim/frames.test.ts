@@ -75,15 +75,13 @@ it('returns null for other bytes, and never throws', () => {
     }),
   );
   const bytes = encode({
-    ...{
-      type: 'news',
-      ping: 0,
-      target: 0,
-      period: 1,
-      list: 1,
-      sender: FIRST_ALIVE,
-      receiver: UNKNOWN,
-    },
+    type: 'news',
+    ping: 0,
+    target: 0,
+    period: 1,
+    list: 1,
+    sender: FIRST_ALIVE,
+    receiver: UNKNOWN,
     updates: [],
     table: { type: 'page', from: 0, states: [FIRST_ALIVE, FIRST_ALIVE] },
   });

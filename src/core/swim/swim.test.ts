@@ -52,8 +52,15 @@ class TestCluster {
 
   receive(from: string, type: SwimMessageType, fields: Partial<SwimMessage> = {}): readonly Sent[] {
     const message = {
-      ...{ type, ping: 0, target: 0, period: 0, list: this.list.hash },
-      ...{ sender: alive, receiver: alive, updates: [], table: null },
+      type,
+      ping: 0,
+      target: 0,
+      period: 0,
+      list: this.list.hash,
+      sender: alive,
+      receiver: alive,
+      updates: [],
+      table: null,
       ...fields,
     };
     return this.step({ type: 'messageReceived', from, message });

@@ -220,8 +220,12 @@ export class UplinkSession {
     this.#sequence += 1;
     const changed = takePart(this.#restOfHello, limits.reportPartBytes);
     return {
-      ...{ type: 'report', session, sequence: this.#sequence, version: this.#sentVersion },
-      ...{ changed, gone: [] },
+      type: 'report',
+      session,
+      sequence: this.#sequence,
+      version: this.#sentVersion,
+      changed,
+      gone: [],
       ...(this.#restOfHello.length > 0 ? { more: true } : {}),
     };
   }

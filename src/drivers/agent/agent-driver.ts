@@ -214,7 +214,12 @@ export class AgentDriver {
   #createNetworks(): InstanceNetworks {
     const { clock, hostPorts, logger, networkRules: rules, services, store } = this.#components;
     return new InstanceNetworks({
-      ...{ ...services, clock, hostPorts, logger, rules, store },
+      ...services,
+      clock,
+      hostPorts,
+      logger,
+      rules,
+      store,
       hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
       containerClient: async (id) => (await this.runtime('container').networkClient?.(id)) ?? null,
       bridgeInUse: async () => {
@@ -231,7 +236,9 @@ export class AgentDriver {
   #createDevices(): NodeDevices {
     const { devices: machine, logger, store } = this.#components;
     return new NodeDevices({
-      ...{ logger, machine, store },
+      logger,
+      machine,
+      store,
       changed: (devices) => this.#handle({ type: 'devicesChanged', devices }),
       lost: (id, reason) => this.#handle({ type: 'deviceLost', id, reason }),
     });

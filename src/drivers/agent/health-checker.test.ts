@@ -33,7 +33,9 @@ async function check(
     },
   });
   const checker = new HealthChecker({
-    ...{ clock: systemClock, logger: silentLogger, runtimes: { get: () => runtime } },
+    clock: systemClock,
+    logger: silentLogger,
+    runtimes: { get: () => runtime },
     httpProbe: { get: get ?? (async () => ok(200)) },
     complete: (assignment) => ({ assignment, secrets: undefined }),
     output: new OutputReader(systemClock, () => ['tiger']),
@@ -43,7 +45,9 @@ async function check(
     type: 'checkHealth',
     assignment: { id: 'web-1', service: 'web', spec: serviceSpecSchema.parse(spec) },
     endpoints: [{ name: 'http', address: '10.0.0.1', port: 20_001 }],
-    ...{ kind: 'liveness', request: 7, withOutput },
+    kind: 'liveness',
+    request: 7,
+    withOutput,
   });
   if (outcome.type !== 'healthChecked') return '';
   return reasonWithOutput(`${outcome.outcome}: ${outcome.problem}`, outcome.output ?? '');

@@ -204,7 +204,12 @@ export class InstanceRunner {
     const completed = this.#components.complete(declared);
     const request = await this.#components.objects.prepare({
       ...completed,
-      ...{ artifacts, devices, hostPorts, network, volumes, address: this.#components.address() },
+      artifacts,
+      devices,
+      hostPorts,
+      network,
+      volumes,
+      address: this.#components.address(),
     });
     const warnings = warning === undefined ? [] : [warning];
     const onWarning = (text: string) => warnings.push(text);
@@ -216,7 +221,9 @@ export class InstanceRunner {
       return must((await this.#components.volumes.place(used)).at(-1), 'a volume').source;
     };
     const endpoints = await runtime.start({
-      ...{ ...request, onProgress, onWarning },
+      ...request,
+      onProgress,
+      onWarning,
       placeImageVolumes: keepsImageVolumes(spec) ? placeImageVolumes : undefined,
     });
     if (hasState(used.spec)) await this.#components.volumes.markUsed(used);

@@ -25,7 +25,10 @@ beforeEach(() => {
 
 async function start(open = (text: string) => text): Promise<NodeContentsDriver> {
   const driver = new NodeContentsDriver({
-    ...{ files, node: { name: 'n1', labels }, open, store: new MemoryStore(disk) },
+    files,
+    node: { name: 'n1', labels },
+    open,
+    store: new MemoryStore(disk),
     retries: new Retries({ clock, logger: silentLogger }),
     changed: (now) => {
       reports = now;
@@ -39,7 +42,10 @@ async function start(open = (text: string) => text): Promise<NodeContentsDriver>
 }
 
 const config = (text: string) => ({
-  ...{ id: 'Config/motd', select: '', digest: text, data: { text } },
+  id: 'Config/motd',
+  select: '',
+  digest: text,
+  data: { text },
 });
 const secret = { id: 'Secret/vpn', select: '', digest: 's', data: {}, sealed: ['[{"key":"k"}]'] };
 

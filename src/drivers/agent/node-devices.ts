@@ -207,7 +207,9 @@ function withinLimits(devices: readonly Device[]): readonly Device[] {
 function claimsSchema() {
   const [text, number] = [z.string(), z.number()];
   const device = z.object({
-    ...{ kind: text, path: text, model: text },
+    kind: text,
+    path: text,
+    model: text,
     files: z.array(text),
     nvidiaId: z.optional(text),
   });

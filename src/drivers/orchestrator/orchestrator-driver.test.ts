@@ -51,8 +51,13 @@ it('keeps links open exactly while it leads, even if that changes quickly (I5)',
       },
     },
     new Orchestrator({
-      ...{ name: 'site', epoch: 'e1', software: 'test', random: new Prng(1), policy: 'spread' },
-      ...{ entriesPerSnapshot: 100, hash: sha256 },
+      name: 'site',
+      epoch: 'e1',
+      software: 'test',
+      random: new Prng(1),
+      policy: 'spread',
+      entriesPerSnapshot: 100,
+      hash: sha256,
     }),
   );
   await driver.start();

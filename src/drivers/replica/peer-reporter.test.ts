@@ -6,8 +6,12 @@ const REPORT = Uint8Array.of(1);
 
 function setUp() {
   const leadership = new ReplicaLeadership({
-    ...{ id: 'a', membership: [], leadership: 'on-demand', quietMs: 1_000 },
-    ...{ electionTimeoutMinMs: 150, electionTimeoutMaxMs: 1_000 },
+    id: 'a',
+    membership: [],
+    leadership: 'on-demand',
+    quietMs: 1_000,
+    electionTimeoutMinMs: 150,
+    electionTimeoutMaxMs: 1_000,
   });
   const reports: string[] = [];
   const sent: string[] = [];

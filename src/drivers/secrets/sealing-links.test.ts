@@ -24,8 +24,15 @@ import { SecretOpener } from './secret-opener.ts';
 const USED = { name: 'db', onChange: 'restart', isImageLogin: false, digest: 'd' } as const;
 const SPEC = serviceSpecSchema.parse({ runtime: 'process', command: ['web'] });
 const HELLO: Hello = {
-  ...{ type: 'hello', protocol: 1, session: 's', kind: 'node', software: 'test', epoch: '' },
-  ...{ version: 0, summary: summary('n1'), instances: [] },
+  type: 'hello',
+  protocol: 1,
+  session: 's',
+  kind: 'node',
+  software: 'test',
+  epoch: '',
+  version: 0,
+  summary: summary('n1'),
+  instances: [],
 };
 
 const sealer = new ChildSealer();
@@ -40,8 +47,15 @@ function desired(texts: string[], count = 1): DesiredMessage {
   const spec = { ...SPEC, sealed: { used: [USED], texts } };
   const set = Array.from({ length: count }, (_, n) => ({ id: `web-${n}`, service: 'web', spec }));
   return {
-    ...{ type: 'desired', session: 's', epoch: 'e', from: 0, to: 1, more: false, set },
-    ...{ unset: [], heartbeatMs: 1_000 },
+    type: 'desired',
+    session: 's',
+    epoch: 'e',
+    from: 0,
+    to: 1,
+    more: false,
+    set,
+    unset: [],
+    heartbeatMs: 1_000,
   };
 }
 

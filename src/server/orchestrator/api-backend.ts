@@ -62,7 +62,11 @@ export function createBackend(
   let metrics: Metrics | null = null;
   const backend: OrchestratorBackend = new OrchestratorBackend(
     {
-      ...{ artifacts, driver, clock, scheduleProblem, positions },
+      artifacts,
+      driver,
+      clock,
+      scheduleProblem,
+      positions,
       policyModule: components.policyModule,
       // In a group, a replica whose disk is full exits instead, and another one leads.
       isReserveLow: () => components.reserve.isLow && group.otherVoters.length === 0,

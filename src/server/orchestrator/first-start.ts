@@ -55,8 +55,12 @@ export class AdminToken implements Subsystem {
     const { store, identity, driver } = this.#components;
     const { text, id, secretHash } = makeToken(certificateFingerprint(identity.caPem));
     const created = await driver.submit({
-      ...{ type: 'createToken', id, secretHash, role: 'admin' },
-      ...{ expiresAtMs: null, uses: null },
+      type: 'createToken',
+      id,
+      secretHash,
+      role: 'admin',
+      expiresAtMs: null,
+      uses: null,
     });
     if (!created.ok) throw new CodedError(created.error.code, created.error.what);
     await writeText(store, ADMIN_TOKEN, `${text}\n`);
@@ -73,12 +77,20 @@ export async function ensureLocalMember(
   const { publicKeyFingerprint } = identity;
   const { id, secretHash } = makeToken(certificateFingerprint(identity.caPem));
   await driver.submit({
-    ...{ type: 'createToken', id, secretHash, role: 'worker' },
-    ...{ expiresAtMs: null, uses: 1 },
+    type: 'createToken',
+    id,
+    secretHash,
+    role: 'worker',
+    expiresAtMs: null,
+    uses: 1,
   });
   const joined = await driver.submit({
-    ...{ type: 'registerChild', kind: 'node', name, publicKeyFingerprint },
-    ...{ tokenId: id, secretHash },
+    type: 'registerChild',
+    kind: 'node',
+    name,
+    publicKeyFingerprint,
+    tokenId: id,
+    secretHash,
   });
   if (!joined.ok) throw new CodedError(joined.error.code, joined.error.what);
   await driver.submit({ type: 'revokeToken', id });

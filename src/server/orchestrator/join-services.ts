@@ -36,7 +36,8 @@ export function createChildJoinService(
 ): JoinService {
   const handler = new JoinHandler(
     {
-      ...{ clock, hashSecret },
+      clock,
+      hashSecret,
       signer: createSigner(identity, certificateLifetimeMs),
       registry: {
         token: (request) => findToken(core.state, request),
@@ -88,7 +89,8 @@ export function createReplicaJoinService(
 ): ReplicaGroup {
   const handler = new ReplicaJoinHandler(
     {
-      ...{ clock, hashSecret },
+      clock,
+      hashSecret,
       records: {
         token: (request) => findToken(core.state, request),
         child: (child) => core.state.children.get(child)?.record,

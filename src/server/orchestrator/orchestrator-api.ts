@@ -79,7 +79,9 @@ export class OrchestratorApi implements Subsystem {
     const { artifacts, clock, identity, core, group, events } = this.#components;
     const onDefect = (error: unknown, where: string) => this.#logDefect(error, where);
     const api = await createApi({
-      ...{ backend: this.#backend, clock, defect: onDefect },
+      backend: this.#backend,
+      clock,
+      defect: onDefect,
       mintToken: (idPrefix) => makeToken(certificateFingerprint(identity.caPem), idPrefix),
       endorsements: () => this.#components.parent.endorsements,
       admission: createChildJoinService(this.#components, this.#init),
@@ -101,7 +103,11 @@ export class OrchestratorApi implements Subsystem {
     });
     const router = new RequestRouter(
       {
-        ...{ clock, core, group, onDefect, forwarding: this.#forwarding },
+        clock,
+        core,
+        group,
+        onDefect,
+        forwarding: this.#forwarding,
         handler: api.handler,
         openStreams: () => api.openStreams(),
         isKnown: (request) => this.isKnown(request),

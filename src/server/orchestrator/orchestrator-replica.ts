@@ -89,7 +89,12 @@ export async function createReplica(
   const sealer = new ChildSealer();
   const driver = new OrchestratorDriver(
     {
-      ...{ clock, logger, policyModule, log: group.log, group: group.log, onFailure },
+      clock,
+      logger,
+      policyModule,
+      log: group.log,
+      group: group.log,
+      onFailure,
       downlink: new SealingDownlink({
         downlink: localDownlink ? new CombinedDownlink([localDownlink, downlink]) : downlink,
         logger,
@@ -126,7 +131,12 @@ export async function createReplica(
   });
   events.on('stateChanged', () => group.desiredChanged());
   return {
-    ...{ events, core, group, driver, broker, localDownlink },
+    events,
+    core,
+    group,
+    driver,
+    broker,
+    localDownlink,
     uplinkCounters: downlink.counters,
     start: () => driver.start(),
     stop: () => closeAll([() => group.close(), () => driver.close(), () => eventFile.flush()]),

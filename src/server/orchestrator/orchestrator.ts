@@ -55,7 +55,10 @@ export async function startOrchestrator(
   const replica = await createReplica({ ...common, policyModule, positions }, init);
   const { driver, group, localDownlink } = replica;
   const shared = {
-    ...{ ...common, ...replica, policyModule, positions },
+    ...common,
+    ...replica,
+    policyModule,
+    positions,
     rejections: new RejectionLog(clock, common.logger),
     streams: new ChildStreams({
       clock,

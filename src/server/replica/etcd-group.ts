@@ -94,14 +94,24 @@ export class EtcdGroup implements ReplicatedGroup {
     const { leads = false, leader = null, term = 0 } = this.#leadership ?? {};
     const commit = this.#etcd.index;
     return {
-      ...{ leadership: 'standing', term, leader, paused: false, commit },
+      leadership: 'standing',
+      term,
+      leader,
+      paused: false,
+      commit,
       // Without a leader, either etcd is unreachable or an election is under way.
       quorum: leader !== null,
       replicas: this.membership.map(({ id, name, url, role }) => {
         const self = id === this.#init.id;
         const connected = self ? true : null;
         return {
-          ...{ id, name, url, role, wanted: role, self, connected },
+          id,
+          name,
+          url,
+          role,
+          wanted: role,
+          self,
+          connected,
           leads: name === leader,
           behind: self && leads ? 0 : null,
         };

@@ -66,7 +66,8 @@ export class RaftGroup implements ReplicatedGroup {
     this.#init = init;
     this.#link = new WebSocketPeerLink(
       {
-        ...{ clock, random: systemRandom },
+        clock,
+        random: systemRandom,
         warn: (message, details) => logger.warn(details, message),
         serve: (stream) => this.#server?.serve(stream),
       },
@@ -182,7 +183,10 @@ export class RaftGroup implements ReplicatedGroup {
       commit: status?.commit ?? 0,
       replicas: [
         ...membership.map((replica) => ({
-          ...{ id: replica.id, name: replica.name, url: replica.url, role: replica.role },
+          id: replica.id,
+          name: replica.name,
+          url: replica.url,
+          role: replica.role,
           wanted: desired.find(({ id }) => id === replica.id)?.role ?? null,
           leads: replica.id === status?.leader,
           self: replica.id === this.#init.id,
@@ -191,8 +195,15 @@ export class RaftGroup implements ReplicatedGroup {
           behind: this.#entriesBehind(replica.id),
         })),
         ...joining.map(({ id, name, url, role }) => ({
-          ...{ id, name, url, role: null, wanted: role },
-          ...{ leads: false, self: id === this.#init.id, connected: false, behind: null },
+          id,
+          name,
+          url,
+          role: null,
+          wanted: role,
+          leads: false,
+          self: id === this.#init.id,
+          connected: false,
+          behind: null,
         })),
       ],
     };
@@ -232,7 +243,9 @@ export class RaftGroup implements ReplicatedGroup {
         },
       },
       {
-        ...{ id, membership, leadership },
+        id,
+        membership,
+        leadership,
         electionTimeoutMinMs: ELECTION_TIMEOUT_MIN_MS,
         electionTimeoutMaxMs: ELECTION_TIMEOUT_MAX_MS,
         quietMs: QUIET_MS,

@@ -60,7 +60,13 @@ export async function joinAsReplica(
   if (token === undefined) throw tokenMissing(at, role);
   const { joinGroup } = await import('../../adapters/tls/join-client.ts');
   const answer = await joinGroup({
-    ...{ at, caFingerprint, token, id, name, role, works },
+    at,
+    caFingerprint,
+    token,
+    id,
+    name,
+    role,
+    works,
     keyPem: await readReplicaKey(store),
     url: portUrl(profile, parseListen(profile.listen).port),
     serverNames: [...serverNames(profile.advertise)],

@@ -205,14 +205,20 @@ async function createDriver(
   const positionFile =
     profile.positionFrom && (await openPositionFile(logger, profile.positionFrom));
   const meter = new OsMeter({
-    ...{ directory, load: profile.load },
+    directory,
+    load: profile.load,
     loadFile: loadFile || undefined,
     positionFile: positionFile || undefined,
   });
   const inventory = await meter.inventory();
   return new AgentDriver(
     {
-      ...{ clock, store, runtimes, meter, onStreamRequest, onFailure },
+      clock,
+      store,
+      runtimes,
+      meter,
+      onStreamRequest,
+      onFailure,
       logger: quietLogger(logger, clock),
       onImageRetention: (retentionMs) => cleaner.keepFor(retentionMs),
       openLatencyProbe: () => openProbe(logger),
@@ -369,7 +375,8 @@ function createRuntimes(
     createWasm({ clock }, { directory: join(directory, 'wasm'), ...native }),
     new ContainerRuntime(
       {
-        ...{ clock, images },
+        clock,
+        images,
         listeningPorts: (pid) => listeners.portsOf(pid),
         endProcesses: (pid) => endProcesses(clock, pid),
       },

@@ -92,7 +92,9 @@ export class LocalNode implements Subsystem {
     this.#followGroup();
     this.#agent = await startAgent(
       {
-        ...{ clock, logger, store },
+        clock,
+        logger,
+        store,
         openArtifacts: async (used) => artifacts.placerFor(used),
         request: requestTo(
           () => [this.#parentUrl, ...group.otherVoters.map((voter) => group.dialUrl(voter))],

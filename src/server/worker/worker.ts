@@ -64,7 +64,10 @@ class WorkerAgent implements Subsystem {
     const { link, membership, uplink, clock, logger, store } = this.#components;
     this.#agent = await startAgent(
       {
-        ...{ clock, logger, store, link: { ...link, uplink: uplink.uplink } },
+        clock,
+        logger,
+        store,
+        link: { ...link, uplink: uplink.uplink },
         openArtifacts: async (used) => {
           const { openNodeArtifacts } = await import(
             '../../features/artifacts/node/node-artifacts.ts'

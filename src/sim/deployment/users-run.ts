@@ -163,11 +163,15 @@ function anySpec(random: Random, at: number): ServiceSpec {
   const min = integerBetween(random, 0, 2);
   const max = Math.max(1, min) + integerBetween(random, 0, 6);
   return serviceSpecSchema.parse({
-    ...{ runtime: 'process', command: ['serve'], replicas: integerBetween(random, min, max) },
+    runtime: 'process',
+    command: ['serve'],
+    replicas: integerBetween(random, min, max),
     ports: [{ hostPort: 8_000 + at }],
     resources: { cpu: 0.1, memory: '16Mi' },
     selfOrganising: {
-      ...{ min, max, idleAfter: pick(random, ['10s', '1m']) },
+      min,
+      max,
+      idleAfter: pick(random, ['10s', '1m']),
       ...(chance(random, 0.8) ? { latency: pick(random, [3, 10, 30]) } : {}),
       ...(chance(random, 0.3) ? { distance: 'measured' } : {}),
     },

@@ -78,8 +78,13 @@ export class CoreProcess implements ParentEnd {
     this.machine = init.machine;
     this.#skewMs = integerBetween(random, -2_000, 2_000);
     this.core = new Orchestrator({
-      ...{ name: init.name, epoch: init.epoch, replica: init.replica, formation: init.formation },
-      ...{ software: 'simulated', policy: 'spread', hash: sha256 },
+      name: init.name,
+      epoch: init.epoch,
+      replica: init.replica,
+      formation: init.formation,
+      software: 'simulated',
+      policy: 'spread',
+      hash: sha256,
       entriesPerSnapshot: knobs.entriesPerSnapshot,
       random: new Prng(integerBetween(random, 0, 2 ** 31)),
     });
@@ -96,7 +101,9 @@ export class CoreProcess implements ParentEnd {
     this.#tickets += 1;
     this.#answers.set(this.#tickets, answered);
     this.take({
-      ...{ type: 'requestReceived', ticket: this.#tickets, request },
+      type: 'requestReceived',
+      ticket: this.#tickets,
+      request,
       idempotencyKey: undefined,
     });
   }

@@ -97,11 +97,15 @@ export class FormedGroup {
     this.#world.trace.add(this.name, `is led by ${machine}`);
     const { id, name, url } = self;
     this.leader = new CoreProcess(this.#world, this.#log, {
-      ...{ name: this.name, epoch: this.authority, machine },
+      name: this.name,
+      epoch: this.authority,
+      machine,
       replica: { id, name, url, publicKeyFingerprint: machine },
       formation: formation ?? undefined,
       parent: {
-        ...{ child: this.name, key: this.key, machine },
+        child: this.name,
+        key: this.key,
+        machine,
         parent: () => this.#world.home.process,
       },
       committed: () => undefined,
@@ -129,8 +133,12 @@ export class FormedGroup {
       leader.request({ type: 'createToken', role: 'worker', ...token }, ignore);
       leader.request(
         {
-          ...{ type: 'registerChild', kind: 'node', name, publicKeyFingerprint: machine },
-          ...{ tokenId: id, secretHash: 'h' },
+          type: 'registerChild',
+          kind: 'node',
+          name,
+          publicKeyFingerprint: machine,
+          tokenId: id,
+          secretHash: 'h',
         },
         ignore,
       );

@@ -27,7 +27,12 @@ export class Home {
     this.#world.trace.add(HOME, 'has a leader');
     const replica = { id: HOME, name: HOME, url: 'https://home:7443', publicKeyFingerprint: HOME };
     this.process = new CoreProcess(this.#world, this.#log, {
-      ...{ name: HOME, epoch: HOME, machine: HOME, replica, formation: undefined, parent: null },
+      name: HOME,
+      epoch: HOME,
+      machine: HOME,
+      replica,
+      formation: undefined,
+      parent: null,
       committed: (process) => this.#check(process),
       parentChanged: () => undefined,
     });
@@ -44,12 +49,21 @@ export class Home {
     this.start();
     for (const role of ['free', 'worker'] as const)
       this.#request({
-        ...{ type: 'createToken', id: role, role, secretHash: 'h', expiresAtMs: null, uses: null },
+        type: 'createToken',
+        id: role,
+        role,
+        secretHash: 'h',
+        expiresAtMs: null,
+        uses: null,
       });
     const join = (name: string, tokenId: string) =>
       this.#request({
-        ...{ type: 'registerChild', kind: 'node', name, publicKeyFingerprint: name },
-        ...{ tokenId, secretHash: 'h' },
+        type: 'registerChild',
+        kind: 'node',
+        name,
+        publicKeyFingerprint: name,
+        tokenId,
+        secretHash: 'h',
       });
     this.#request(this.#world.service('web', this.replicas));
     for (const name of free) join(name, 'free');
@@ -57,8 +71,11 @@ export class Home {
       join(name, 'worker');
       new SimulatedAgent(this.#world, {
         link: { child: name, key: name, machine: name, parent: () => this.process },
-        ...{ labels: {}, documents: new AgentDocuments(), running },
-        ...{ received: () => undefined, lost: () => undefined },
+        labels: {},
+        documents: new AgentDocuments(),
+        running,
+        received: () => undefined,
+        lost: () => undefined,
       });
     }
   }

@@ -222,7 +222,10 @@ export class NodeProcess {
     this.#world.monitor.founded(name, folder.group.key, part.formation);
     this.#ask(
       {
-        ...{ type: 'foundCluster', node: name, number: firstNumber, url },
+        type: 'foundCluster',
+        node: name,
+        number: firstNumber,
+        url,
         caFingerprint: folder.group.authority,
         publicKeyFingerprint: folder.group.key,
       },
@@ -249,8 +252,13 @@ export class NodeProcess {
     const replica = part.kind === 'voter' ? folder.uid : null;
     const request: ClientRequest = replica
       ? {
-          ...{ type: 'registerReplica', id: replica, name: member.name, url: urlOf(name) },
-          ...{ role: 'voter', works: true, ...key },
+          type: 'registerReplica',
+          id: replica,
+          name: member.name,
+          url: urlOf(name),
+          role: 'voter',
+          works: true,
+          ...key,
         }
       : { type: 'registerChild', kind: 'node', name: member.name, ...key };
     this.#world.monitor.joined(name, part.formation);
@@ -301,9 +309,15 @@ function newFolder(
   uid: string,
 ): SimulatedFolder {
   return {
-    ...{ firstNumber: formation.firstNumber, name: member.name, labels: member.labels, group },
-    ...{ documents: new AgentDocuments(), uid, replica: null },
-    ...{ holdsAuthority: false, isAdmitted: false },
+    firstNumber: formation.firstNumber,
+    name: member.name,
+    labels: member.labels,
+    group,
+    documents: new AgentDocuments(),
+    uid,
+    replica: null,
+    holdsAuthority: false,
+    isAdmitted: false,
   };
 }
 

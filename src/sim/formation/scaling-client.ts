@@ -48,8 +48,12 @@ export class ScalingClient {
     if (chance(random, 0.2)) return scalingPolicyKind.deleteRequest(name);
     const min = integerBetween(random, 1, 3);
     return policyRequest(name, {
-      ...{ cluster, min, max: min + integerBetween(random, 0, 4) },
-      ...{ step: pick(random, [1, 1, 2]), up: { for: '10s' }, down: { for: '20s' } },
+      cluster,
+      min,
+      max: min + integerBetween(random, 0, 4),
+      step: pick(random, [1, 1, 2]),
+      up: { for: '10s' },
+      down: { for: '20s' },
     });
   }
 }

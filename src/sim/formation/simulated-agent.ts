@@ -39,8 +39,13 @@ export class SimulatedAgent {
     this.#world = world;
     this.#init = init;
     this.#summary = summaryOfNode({
-      ...{ name: init.link.child, total: TOTAL, free: TOTAL, load: 0, labels: init.labels },
-      ...{ architecture: 'arm64', runtimes: ['process'] },
+      name: init.link.child,
+      total: TOTAL,
+      free: TOTAL,
+      load: 0,
+      labels: init.labels,
+      architecture: 'arm64',
+      runtimes: ['process'],
     });
     for (const id of init.running)
       if (init.documents.assigned.has(id)) this.#reports.set(id, reportOf(id));

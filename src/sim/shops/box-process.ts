@@ -126,7 +126,11 @@ export class BoxProcess {
         onFailure: (error) => box.failed(lifetime, error),
       },
       new Orchestrator({
-        ...{ name, formation, software: SOFTWARE, policy: 'spread', hash: sha256 },
+        name,
+        formation,
+        software: SOFTWARE,
+        policy: 'spread',
+        hash: sha256,
         epoch: world.newId('epoch'),
         random: new Prng(integerBetween(world.random, 0, 2 ** 31)),
         entriesPerSnapshot: world.knobs.entriesPerSnapshot,

@@ -51,7 +51,11 @@ export class Box extends Machine {
     this.disk.syncMs = world.knobs.syncMs;
     this.part = { disk: this.disk, orchestrates, parent };
     this.init = {
-      ...{ name, labels, software: SOFTWARE, architecture: 'arm64', runtimes: ['process'] },
+      name,
+      labels,
+      software: SOFTWARE,
+      architecture: 'arm64',
+      runtimes: ['process'],
       position: undefined,
       total: this.host.init.total,
       random: new Prng(integerBetween(world.random, 0, 2 ** 31)),

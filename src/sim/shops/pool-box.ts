@@ -99,12 +99,20 @@ export class PoolBox extends Box {
     const answer =
       part.kind === 'worker'
         ? await this.#ask(this.#site.leader, {
-            ...{ type: 'registerChild', kind: 'node', name: this.name },
-            ...{ publicKeyFingerprint: this.key, tokenId: '', secretHash: '' },
+            type: 'registerChild',
+            kind: 'node',
+            name: this.name,
+            publicKeyFingerprint: this.key,
+            tokenId: '',
+            secretHash: '',
           })
         : await this.#ask(this.world.root, {
-            ...{ type: 'foundCluster', node: this.name, number, url: this.url },
-            ...{ caFingerprint: sha256(`${cluster} CA`), publicKeyFingerprint: sha256(cluster) },
+            type: 'foundCluster',
+            node: this.name,
+            number,
+            url: this.url,
+            caFingerprint: sha256(`${cluster} CA`),
+            publicKeyFingerprint: sha256(cluster),
           });
     if (answer?.ok) return { type: 'entered', part };
     const reason = answer?.error.code ?? 'unreachable';

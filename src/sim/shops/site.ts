@@ -86,7 +86,9 @@ export class Site {
         for (const { name, sha256 } of blobs) await this.#download(clock, name, sha256);
         return blobs.map(({ path, sha256 }) => ({ path, source: sha256 }));
       },
-      ...{ keep: unused, read: unused, fetch: unused },
+      keep: unused,
+      read: unused,
+      fetch: unused,
     };
   }
 

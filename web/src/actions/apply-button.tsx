@@ -25,7 +25,7 @@ export function ApplyButton({ needs, service }: ApplyButtonProps) {
           load={() => import('./apply-form.tsx')}
           onClose={close}
         >
-          {({ ApplyForm }) => <ApplyForm {...{ namespace, service }} onClose={close} />}
+          {({ ApplyForm }) => <ApplyForm namespace={namespace} service={service} onClose={close} />}
         </LazyDialog>
       )}
     </DialogButton>

@@ -42,9 +42,17 @@ export function ApplyForm({ namespace, service, onClose }: ApplyFormProps) {
     text: service ? comparableManifest('Service', service.name, service) : '',
   }));
   const [review, setReview] = useState<Review | null>(null);
-  if (review === null) return <Editor {...{ manifest, namespace, setManifest, setReview }} />;
+  if (review === null)
+    return (
+      <Editor
+        manifest={manifest}
+        namespace={namespace}
+        setManifest={setManifest}
+        setReview={setReview}
+      />
+    );
   const words = wordsFor('apply', manifest, namespace);
-  return <Changes {...{ words, review, setReview, onClose }} />;
+  return <Changes words={words} review={review} setReview={setReview} onClose={onClose} />;
 }
 
 function wordsFor(verb: string, { name }: ManifestText, namespace: string): string[] {
@@ -141,7 +149,7 @@ function Changes({ words, review, setReview, onClose }: ChangesProps) {
           ))}
         </Notice>
       )}
-      <ApplyResults {...{ results, isApplied, onClose }} />
+      <ApplyResults results={results} isApplied={isApplied} onClose={onClose} />
       <ErrorNotice error={error} />
       <div class="dialog-foot" aria-busy={isBusy}>
         <Command words={words} />

@@ -56,7 +56,7 @@ function MigrateDialog({ instance, onClose }: Closable & { readonly instance: In
     .slice(0, TARGETS_SUGGESTED);
   const action = migrate(instance.id, name === '' ? null : { kind, name }, isLive);
   return (
-    <ActionDialog verb="Migrate" subject={instance.id} {...{ action, onClose }}>
+    <ActionDialog verb="Migrate" subject={instance.id} action={action} onClose={onClose}>
       <label>
         Node or cluster
         <input

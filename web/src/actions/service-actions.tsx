@@ -25,7 +25,7 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
       )}
       {typeof replicas === 'number' && (
         <DialogButton label="Scale">
-          {(close) => <ScaleDialog {...{ name, replicas }} onClose={close} />}
+          {(close) => <ScaleDialog name={name} replicas={replicas} onClose={close} />}
         </DialogButton>
       )}
       <ActionButton verb="Restart" subject={name} action={restart(name)}>
@@ -36,7 +36,7 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
       </ActionButton>
       {earlier.length > 0 && (
         <DialogButton label="Roll back">
-          {(close) => <RollbackDialog {...{ name, earlier }} onClose={close} />}
+          {(close) => <RollbackDialog name={name} earlier={earlier} onClose={close} />}
         </DialogButton>
       )}
       <ApplyButton needs="services.write" service={service} />
@@ -53,7 +53,7 @@ function ScaleDialog({ name, replicas, onClose }: ScaleDialogProps) {
   const [text, setText] = useState(String(replicas));
   const action = /^\d{1,9}$/.test(text) ? scale(name, Number(text)) : null;
   return (
-    <ActionDialog verb="Scale" subject={name} {...{ action, onClose }}>
+    <ActionDialog verb="Scale" subject={name} action={action} onClose={onClose}>
       <label>
         Instances
         <input

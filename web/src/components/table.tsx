@@ -47,7 +47,13 @@ export function Table<Row>({ label, rows, columns, keyOf, empty }: TableProps<Ro
   return (
     <div class="table">
       {(rows.length >= FILTER_FROM_ROWS || filter !== '') && (
-        <Filter {...{ label, filter, setFilter }} shown={shown.length} all={rows.length} />
+        <Filter
+          label={label}
+          filter={filter}
+          setFilter={setFilter}
+          shown={shown.length}
+          all={rows.length}
+        />
       )}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls it */}
       <section class="rows" aria-label={`Table of ${label}`} tabIndex={0} onScroll={onScroll}>
@@ -55,7 +61,12 @@ export function Table<Row>({ label, rows, columns, keyOf, empty }: TableProps<Ro
           <thead>
             <tr aria-rowindex={1}>
               {columns.map((column) => (
-                <Heading key={column.title} {...{ column, sorting, setSorting }} />
+                <Heading
+                  key={column.title}
+                  column={column}
+                  sorting={sorting}
+                  setSorting={setSorting}
+                />
               ))}
             </tr>
           </thead>

@@ -46,7 +46,7 @@ export function WorldMap({ label, marks, include, overlay, children }: WorldMapP
         <svg role="group" aria-label={label} tabindex={0} {...gestures(move)}>
           <Land camera={camera} size={size} />
           {overlay?.((position) => toScreen(project(position), camera, size))}
-          <MarkLayer {...{ placed, camera, size }} onZoom={setChosen} />
+          <MarkLayer placed={placed} camera={camera} size={size} onZoom={setChosen} />
         </svg>
         <div class="map-buttons">
           <button

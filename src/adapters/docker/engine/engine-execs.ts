@@ -24,7 +24,9 @@ export class EngineExecs {
   async create(container: string, { command, signal, streams }: CommandRequest): Promise<string> {
     const terminal = streams?.terminal;
     const body = {
-      ...{ AttachStdin: streams !== undefined, AttachStdout: true, AttachStderr: true },
+      AttachStdin: streams !== undefined,
+      AttachStdout: true,
+      AttachStderr: true,
       Cmd: command,
       ...(terminal && {
         Tty: true,

@@ -55,8 +55,11 @@ export async function tryKvm(
     ...[qemu, '-accel', 'kvm', '-nodefaults', '-no-user-config', '-display', 'none', ...args],
   ];
   const trial = spawn(program, words, {
-    ...{ cwd: '/', env: {}, stdio: ['pipe', 'ignore', 'ignore'] },
-    ...{ timeout: TRIAL_TIMEOUT_MS, killSignal: 'SIGKILL' },
+    cwd: '/',
+    env: {},
+    stdio: ['pipe', 'ignore', 'ignore'],
+    timeout: TRIAL_TIMEOUT_MS,
+    killSignal: 'SIGKILL',
   });
   trial.stdin?.on('error', () => undefined).end(input);
   const [code] = await once(trial, 'exit').catch(() => [null]);

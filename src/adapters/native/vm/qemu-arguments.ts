@@ -134,11 +134,15 @@ function kernelArguments({ architecture, kernel }: VirtualMachine): string[] {
 function diskArguments({ disk }: VirtualMachine): string[] {
   if (disk === null) return [];
   const image = {
-    ...{ driver: disk, 'read-only': true, file: { driver: 'file', filename: FILES.disk } },
+    driver: disk,
+    'read-only': true,
+    file: { driver: 'file', filename: FILES.disk },
     ...(disk === 'qcow2' && { backing: null }),
   };
   const overlay = {
-    ...{ driver: 'qcow2', 'node-name': DISK_NODE, backing: image },
+    driver: 'qcow2',
+    'node-name': DISK_NODE,
+    backing: image,
     file: { driver: 'file', filename: OVERLAY },
   };
   // By default QEMU pauses the guest when the disk of the node is full.

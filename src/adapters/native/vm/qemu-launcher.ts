@@ -78,12 +78,16 @@ export class QemuLauncher {
     const kvm = await this.#tryKvm(executable, architecture, runAs.user);
     const { cpu, memory: memoryBytes = DEFAULT_MEMORY_BYTES } = spec.resources;
     const machine: VirtualMachine = {
-      ...{ architecture, memoryBytes, hasKvm: kvm.isUsable },
+      architecture,
+      memoryBytes,
+      hasKvm: kvm.isUsable,
       awaitsGuest: migration?.role === 'target',
       ...(await prepareBoot(request, architecture, runAs)),
       processors: Math.min(Math.max(1, Math.ceil(cpu)), limits.vmProcessors),
       ports: spec.ports.map((port) => ({
-        ...{ protocol: port.protocol, reach: port.reach, guestPort: guestPortOf(port) },
+        protocol: port.protocol,
+        reach: port.reach,
+        guestPort: guestPortOf(port),
         hostPort: must(request.hostPorts[port.name], `host port ${port.name}`),
       })),
     };

@@ -38,8 +38,10 @@ const answers = {
   'query-named-block-nodes': z.array(z.object({ 'node-name': z.string() })),
   'query-jobs': z.array(
     z.object({
-      ...{ status: z.string(), error: z.optional(z.string()) },
-      ...{ 'current-progress': count, 'total-progress': count },
+      status: z.string(),
+      error: z.optional(z.string()),
+      'current-progress': count,
+      'total-progress': count,
     }),
   ),
   'query-migrate': z.object({
@@ -135,13 +137,18 @@ export class QemuMachine {
     if (!(await this.#hasNode(DISK_NODE))) return;
     await this.#send('disk', request, (path) =>
       this.#qmp.execute('blockdev-add', {
-        ...{ driver: 'nbd', 'node-name': MIRROR, export: DISK_NODE },
+        driver: 'nbd',
+        'node-name': MIRROR,
+        export: DISK_NODE,
         server: { type: 'unix', path },
       }),
     );
     request.signal.throwIfAborted();
     await this.#qmp.execute('blockdev-mirror', {
-      ...{ 'job-id': MIRROR, device: DISK_NODE, target: MIRROR, 'auto-dismiss': false },
+      'job-id': MIRROR,
+      device: DISK_NODE,
+      target: MIRROR,
+      'auto-dismiss': false,
       sync: 'top', // only the overlay
       'copy-mode': 'write-blocking', // so the copy ends, however fast the guest writes
     });

@@ -165,7 +165,11 @@ function runModule(
     version: 'preview1',
     args: [...args],
     env: { ...env, PWD: '/', ...(env.HOME === folder && { HOME: '/' }) },
-    ...{ preopens, stdin, stdout, stderr, returnOnExit: true },
+    preopens,
+    stdin,
+    stdout,
+    stderr,
+    returnOnExit: true,
   });
   const calls = wasi.wasiImport;
   // WASI gives out the lowest free number, so none is as high as this count.
@@ -220,9 +224,15 @@ function instantiate(module: object | string, calls: WasiCalls): object | string
 function checkPaths(calls: WasiCalls, memoryOf: () => ModuleMemory | undefined): WasiCalls {
   // The parameters that are the address of a path. The next one is its length.
   const addresses = {
-    ...{ path_create_directory: [1], path_remove_directory: [1], path_unlink_file: [1] },
-    ...{ path_filestat_get: [2], path_filestat_set_times: [2], path_open: [2] },
-    ...{ path_link: [2, 5], path_readlink: [1], path_rename: [1, 4] },
+    path_create_directory: [1],
+    path_remove_directory: [1],
+    path_unlink_file: [1],
+    path_filestat_get: [2],
+    path_filestat_set_times: [2],
+    path_open: [2],
+    path_link: [2, 5],
+    path_readlink: [1],
+    path_rename: [1, 4],
   };
   const checked = Object.entries(addresses).map(([name, places]) => {
     const call = (...values: unknown[]) => {

@@ -87,8 +87,12 @@ export class WasmPool {
     const scope = scopeOfAttempt(task);
     const key = JSON.stringify([scope, module, spec.module, user, isolation, resources]);
     const group: RunnerGroup = this.#groups.get(key) ?? {
-      ...{ key, spec, module },
-      ...{ waiters: [], members: new Set(), cancelGrowth: null },
+      key,
+      spec,
+      module,
+      waiters: [],
+      members: new Set(),
+      cancelGrowth: null,
     };
     this.#groups.set(key, group);
     // The last used one, so that the others become idle for long enough to end.
@@ -177,9 +181,12 @@ export class WasmPool {
     const spec = { ...group.spec, env: {}, files: [] };
     this.supervisor
       .start({
-        ...{ assignment: { id, service: 'runner', spec }, artifacts: [group.module] },
+        assignment: { id, service: 'runner', spec },
+        artifacts: [group.module],
         // With a note, its exit code is known after a restart.
-        ...{ hostPorts: {}, address: '', note: '' },
+        hostPorts: {},
+        address: '',
+        note: '',
       })
       .catch((error: unknown) => {
         group.waiters.shift()?.reject(error);

@@ -18,8 +18,11 @@ export const cleanupKind: ResourceKind<CleanupSpec, CleanupView> = {
   viewSchema: cleanupViewSchema,
   columns: cleanupColumns,
   applyRequest: ({ labels, name, spec }) => ({
-    ...{ type: 'applyResource', kind: KIND },
-    ...{ name, labels, spec },
+    type: 'applyResource',
+    kind: KIND,
+    name,
+    labels,
+    spec,
   }),
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
   views: ({ state }) => state.resourcesOf(KIND).map(cleanupView),

@@ -369,8 +369,15 @@ export function encodeMessage(message: UpMessage | DownMessage): string {
       service,
       spec,
     }) => ({
-      ...{ id, service, spec: writeSpec(spec) },
-      ...{ allowedCopies, isStaging, knownVolumes, migration, replaces, restart },
+      id,
+      service,
+      spec: writeSpec(spec),
+      allowedCopies,
+      isStaging,
+      knownVolumes,
+      migration,
+      replaces,
+      restart,
     }),
   );
   const tasks = message.tasks && withStoredPrograms(message.tasks);

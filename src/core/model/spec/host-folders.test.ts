@@ -5,10 +5,14 @@ import { hasState } from './volume.ts';
 
 const parse = (spec: object) =>
   validate(serviceSchema, {
-    ...{ apiVersion: API_VERSION, kind: 'Service', metadata: { name: 'db' }, spec },
+    apiVersion: API_VERSION,
+    kind: 'Service',
+    metadata: { name: 'db' },
+    spec,
   });
 const container = (source: string, readOnly = false) => ({
-  ...{ runtime: 'container', image: 'db' },
+  runtime: 'container',
+  image: 'db',
   mounts: [{ source, target: '/data', ...(readOnly && { readOnly }) }],
 });
 

@@ -19,14 +19,19 @@ function developer(more: readonly Permission[] = [], namespace = 'shop'): Princi
 }
 
 const resource = (kind: string, name: string, spec: unknown): ClientRequest => ({
-  ...{ type: 'applyResource', labels: {} },
-  ...{ kind, name, spec },
+  type: 'applyResource',
+  labels: {},
+  kind,
+  name,
+  spec,
 });
 const allow = (allowance: HostAllowance, name = 'shop') =>
   resource('Namespace', name, { allow: allowance });
 const task = (name: string, spec: object) => resource('Task', name, declaredTaskSchema.parse(spec));
 const service = (name: string, spec: object): ClientRequest => ({
-  ...{ type: 'applyService', name, labels: {} },
+  type: 'applyService',
+  name,
+  labels: {},
   spec: serviceSpecSchema.parse(spec),
 });
 const run = (name: string, spec?: object): ClientRequest => ({

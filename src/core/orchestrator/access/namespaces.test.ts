@@ -144,7 +144,8 @@ describe('NS4', () => {
 
 describe('a cluster and its parent', () => {
   const ofParent = (id: string, name: string, more: object = {}) => ({
-    ...{ id, service: name },
+    id,
+    service: name,
     spec: { ...specOf('template.shop'), ...more },
   });
   beforeEach(() => {

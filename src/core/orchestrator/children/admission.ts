@@ -79,8 +79,13 @@ export function findToken(
   if (!member) return undefined;
   const { isVoter, publicKeyFingerprint } = member;
   return {
-    ...{ id: NO_TOKEN, secretHash: '', role: isVoter ? 'voter' : 'worker', publicKeyFingerprint },
-    ...{ createdAtMs: 0, expiresAtMs: null, usesLeft: null },
+    id: NO_TOKEN,
+    secretHash: '',
+    role: isVoter ? 'voter' : 'worker',
+    publicKeyFingerprint,
+    createdAtMs: 0,
+    expiresAtMs: null,
+    usesLeft: null,
   };
 }
 

@@ -255,7 +255,8 @@ export class ChildSessions {
     const message: DesiredMessage = {
       ...(formation ? { formation } : {}),
       ...withoutChanges(this.#context.state, link, session),
-      ...{ from: 0, to: link.sentVersion + 1 },
+      from: 0,
+      to: link.sentVersion + 1,
     };
     this.#context.emit({ type: 'sendToChild', child, message });
   }

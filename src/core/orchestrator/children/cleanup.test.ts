@@ -37,8 +37,13 @@ function formed(): TestOrchestrator {
     type: 'childMessageReceived',
     child: CLUSTER,
     message: {
-      ...{ ...hello, software: site.software, epoch: 'e1', version: 0, instances: [] },
-      ...{ summary: summary('pi'), formation: { number, missing: [], ownServices: 0 } },
+      ...hello,
+      software: site.software,
+      epoch: 'e1',
+      version: 0,
+      instances: [],
+      summary: summary('pi'),
+      formation: { number, missing: [], ownServices: 0 },
     },
   });
   expect(phaseOf(site)).toBe('READY');
@@ -172,8 +177,10 @@ test('a cluster passes on what its parent says about images, unless it has a pol
 test('there is one policy, with times that have a unit', () => {
   const policy = (name: string, spec: object) =>
     cleanupSchema.safeParse({
-      ...{ apiVersion: 'tendril/v1', kind: 'CleanupPolicy' },
-      ...{ metadata: { name }, spec },
+      apiVersion: 'tendril/v1',
+      kind: 'CleanupPolicy',
+      metadata: { name },
+      spec,
     });
   expect(policy('default', { images: '7d' }).success).toBe(true);
   for (const [name, spec] of [

@@ -26,8 +26,15 @@ function invented(length: number): InstanceReport[] {
 const sizeOf = (message: UpMessage) => new TextEncoder().encode(encodeMessage(message)).length;
 
 const ANSWER: DesiredMessage = {
-  ...{ type: 'desired', session: 's', epoch: 'e1', from: 0, to: 0, more: false },
-  ...{ set: [], unset: [], heartbeatMs: 1_000 },
+  type: 'desired',
+  session: 's',
+  epoch: 'e1',
+  from: 0,
+  to: 0,
+  more: false,
+  set: [],
+  unset: [],
+  heartbeatMs: 1_000,
 };
 
 /** Returns the messages of the hello. `beforeEach` is called before the parent gets one. */

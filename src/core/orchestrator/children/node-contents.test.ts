@@ -112,7 +112,10 @@ describe('a config for nodes', () => {
 
 describe('a config of the parent', () => {
   const config = (text: string): NodeContents => ({
-    ...{ id: 'Config/motd', select: 'site=north', digest: text, data: { text } },
+    id: 'Config/motd',
+    select: 'site=north',
+    digest: text,
+    data: { text },
   });
 
   test('reaches the nodes of a cluster, which reports how many have it', () => {

@@ -280,7 +280,12 @@ export class Observations {
         if (session === null || summary === null) return [];
         return [
           {
-            ...{ name, session, software, protocol, version, summary },
+            name,
+            session,
+            software,
+            protocol,
+            version,
+            summary,
             instances: [...link.instances.values()],
             runningForMs: Object.fromEntries(
               [...link.runs].map(([id, { sinceMs }]) => [id, Math.max(0, nowMs - sinceMs)]),

@@ -11,7 +11,8 @@ test('a formed cluster learns for how long it remembers the use of its nodes', (
     const spec = { regions: { north: { m1: { nodes: { pi: {} }, retention } } } };
     const topology = { kind: 'Topology', name: 'milan', labels: {} };
     return home.request({
-      ...{ type: 'applyResource', ...topology },
+      type: 'applyResource',
+      ...topology,
       spec: topologySpecSchema.parse(spec),
     });
   };
@@ -30,8 +31,13 @@ test('a formed cluster learns for how long it remembers the use of its nodes', (
     type: 'childMessageReceived',
     child: cluster,
     message: {
-      ...{ ...hello, software: home.software, epoch: 'e1', version: 0, instances: [] },
-      ...{ summary: summary('pi'), formation: report },
+      ...hello,
+      software: home.software,
+      epoch: 'e1',
+      version: 0,
+      instances: [],
+      summary: summary('pi'),
+      formation: report,
     },
   });
   expect(apply('30m')).toMatchObject({ value: { effect: 'changed' } });

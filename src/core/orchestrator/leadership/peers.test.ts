@@ -11,8 +11,15 @@ import { FOUNDED, JOINED, NOBODY, OnDemandReplica, request } from '../testing/on
 const spec = serviceSpecSchema.parse({ runtime: 'process', command: ['serve'] });
 const WEB = request({ type: 'applyService', name: 'web', labels: {}, spec });
 const PLACED: Decision = {
-  ...{ do: 'create', id: 'web-1', number: 1, service: 'web', generation: 1 },
-  ...{ replaces: null, target: null, avoid: null, child: 'n' },
+  do: 'create',
+  id: 'web-1',
+  number: 1,
+  service: 'web',
+  generation: 1,
+  replaces: null,
+  target: null,
+  avoid: null,
+  child: 'n',
 };
 
 it('misses a child that it was never told of, when the replica that had it is gone with it', () => {

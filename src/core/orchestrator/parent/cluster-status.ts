@@ -175,7 +175,8 @@ export class ClusterStatus {
     this.#hasNewContents = false;
     const all = [...context.state.parentContents.values()];
     const fresh = all.map((one) => ({
-      ...{ id: one.id, digest: one.digest },
+      id: one.id,
+      digest: one.digest,
       ...progressOf(context, one),
     }));
     if (!isEqual(fresh, this.#contents ?? [])) this.#contents = fresh;

@@ -48,17 +48,15 @@ const desired = (
   from: number,
   to: number,
 ): Extract<DownMessage, { type: 'desired' }> => ({
-  ...{
-    type: 'desired',
-    session,
-    epoch: 'p',
-    from,
-    to,
-    more: false,
-    set: [],
-    unset: [],
-    heartbeatMs: 1_000,
-  },
+  type: 'desired',
+  session,
+  epoch: 'p',
+  from,
+  to,
+  more: false,
+  set: [],
+  unset: [],
+  heartbeatMs: 1_000,
 });
 const types = (effects: readonly OrchestratorEffect[]) => effects.map(({ type }) => type);
 const afterMs = (passedMs: number) => {

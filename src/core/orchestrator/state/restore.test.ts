@@ -76,8 +76,15 @@ test('a child does not acknowledge a version of the lost log (C7)', () => {
   const status = { epoch: 'e/lost', version: 7, summary: summary('n1'), instances: new Map() };
   session.linkOpened('s', status, 0);
   session.desiredReceived({
-    ...{ type: 'desired', session: 's', epoch: 'e/new', from: 0, to: 3, more: false },
-    ...{ set: [], unset: [], heartbeatMs: 1_000 },
+    type: 'desired',
+    session: 's',
+    epoch: 'e/new',
+    from: 0,
+    to: 3,
+    more: false,
+    set: [],
+    unset: [],
+    heartbeatMs: 1_000,
   });
   expect(session.report(status, 1_000)).toMatchObject({ version: 0 });
   expect(session.report({ ...status, epoch: 'e/new', version: 3 }, 1_001)?.version).toBe(3);

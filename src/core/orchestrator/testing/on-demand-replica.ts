@@ -83,15 +83,13 @@ export class OnDemandReplica {
 function summaryOf(name: string) {
   const total = { cpuMilli: 1_000, memoryBytes: 2 ** 30, diskBytes: 0 };
   return summaryOfNode({
-    ...{
-      name,
-      total,
-      free: total,
-      load: 0,
-      architecture: 'amd64',
-      runtimes: ['process'],
-      labels: {},
-    },
+    name,
+    total,
+    free: total,
+    load: 0,
+    architecture: 'amd64',
+    runtimes: ['process'],
+    labels: {},
   });
 }
 
@@ -108,12 +106,10 @@ export const FOUNDED: readonly Command[] = [
   }),
 ];
 export const JOINED = request({
-  ...{
-    type: 'registerChild',
-    name: 'n',
-    kind: 'node',
-    publicKeyFingerprint: 'n',
-    tokenId: 'w',
-    secretHash: 'h',
-  },
+  type: 'registerChild',
+  name: 'n',
+  kind: 'node',
+  publicKeyFingerprint: 'n',
+  tokenId: 'w',
+  secretHash: 'h',
 });

@@ -9,8 +9,12 @@ import { ReadingSums } from './reading-sums.ts';
 
 const GIB = 2 ** 30;
 const READING: Reading = {
-  ...{ cpuMilli: 30, totalCpuMilli: 100, memoryBytes: GIB / 8, totalMemoryBytes: GIB / 4 },
-  ...{ diskPercent: 10, loadPercent: 20 },
+  cpuMilli: 30,
+  totalCpuMilli: 100,
+  memoryBytes: GIB / 8,
+  totalMemoryBytes: GIB / 4,
+  diskPercent: 10,
+  loadPercent: 20,
 };
 const WEB = { kind: 'service', name: 'web' } as const;
 
@@ -37,13 +41,20 @@ test('nodes and clusters add up, with the fullest disk and the mean load of all 
   site.pass(3_000, 'n1', 'garching');
   expect(lastOf(site, { kind: 'cluster', name: 'garching' })).toEqual(total);
   expect(lastOf(site, { kind: 'node', name: 'n1' })).toEqual({
-    ...{ cpuMilli: 500, totalCpuMilli: 1000, memoryBytes: GIB / 4, totalMemoryBytes: GIB },
-    ...{ diskPercent: 70, loadPercent: 100 },
+    cpuMilli: 500,
+    totalCpuMilli: 1000,
+    memoryBytes: GIB / 4,
+    totalMemoryBytes: GIB,
+    diskPercent: 70,
+    loadPercent: 100,
   });
   expect(lastOf(site, { kind: 'all' })).toEqual({
-    ...{ cpuMilli: 530, totalCpuMilli: 4000 },
-    ...{ memoryBytes: 0.375 * GIB, totalMemoryBytes: 1.25 * GIB },
-    ...{ diskPercent: 70, loadPercent: 40 },
+    cpuMilli: 530,
+    totalCpuMilli: 4000,
+    memoryBytes: 0.375 * GIB,
+    totalMemoryBytes: 1.25 * GIB,
+    diskPercent: 70,
+    loadPercent: 40,
   });
 });
 

@@ -247,11 +247,20 @@ export function tokenViews(state: OrchestratorState): TokenView[] {
   const withoutUser = [...state.tokens.values()]
     .filter(({ user }) => user === undefined)
     .map(({ id, role, createdAtMs, expiresAtMs, usesLeft }) => ({
-      ...{ id, role, createdAtMs, expiresAtMs, usesLeft },
+      id,
+      role,
+      createdAtMs,
+      expiresAtMs,
+      usesLeft,
     }));
   const ofUsers = [...accessIndexOf(state).tokens.values()].map(
     ({ createdAtMs, expiresAtMs, id, owner }): TokenView => ({
-      ...{ id, role: 'user', user: nameOfUser(owner), createdAtMs, expiresAtMs, usesLeft: null },
+      id,
+      role: 'user',
+      user: nameOfUser(owner),
+      createdAtMs,
+      expiresAtMs,
+      usesLeft: null,
     }),
   );
   return [...withoutUser, ...ofUsers];

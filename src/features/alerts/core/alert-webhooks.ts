@@ -157,7 +157,9 @@ function messageOf(
     alert,
     orchestrator,
     changes: changes.map(({ atMs, name, phase, value }) => ({
-      ...{ node: name, state: phase, atMs },
+      node: name,
+      state: phase,
+      atMs,
       value: value === null ? null : Math.round(value),
     })),
   };

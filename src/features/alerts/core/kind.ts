@@ -32,8 +32,11 @@ export const alertKind: ResourceKind<AlertSpec, AlertView, StoredAlertSpec> = {
     spec: webhook === undefined ? spec : { ...spec, webhook: sealWebhook(webhook, cipher) },
   }),
   applyRequest: ({ labels, name, spec }) => ({
-    ...{ type: 'applyResource', kind: KIND },
-    ...{ name, labels, spec },
+    type: 'applyResource',
+    kind: KIND,
+    name,
+    labels,
+    spec,
   }),
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
   views: ({ state }) => state.resourcesOf(KIND).map((record) => alertView(record, state)),
@@ -56,7 +59,10 @@ function alertView(
 ): AlertView {
   const { firing = [], undelivered = [] } = state.part(AlertTable).records.get(name) ?? {};
   return {
-    ...{ name, labels, createdAtMs, updatedAtMs },
+    name,
+    labels,
+    createdAtMs,
+    updatedAtMs,
     firing: [...firing],
     undelivered: undelivered.length,
     spec: writtenAlert(spec as StoredAlertSpec), // sealed when it was applied

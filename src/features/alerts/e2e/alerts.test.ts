@@ -64,8 +64,10 @@ async function apply(
   ...alerts: readonly (readonly [name: string, spec: object])[]
 ): Promise<void> {
   const items = alerts.map(([name, spec]) => ({
-    ...{ apiVersion: 'tendril/v1', kind: 'Alert' },
-    ...{ metadata: { name }, spec },
+    apiVersion: 'tendril/v1',
+    kind: 'Alert',
+    metadata: { name },
+    spec,
   }));
   const manifest = items.map((item) => JSON.stringify(item)).join('\n---\n');
   expect(await site.cliWithInput(manifest, 'apply', '-f', '-')).toMatchObject({ exitCode: 0 });

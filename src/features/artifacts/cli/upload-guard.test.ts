@@ -20,7 +20,10 @@ let home: string;
 let stderr: PassThrough;
 
 const shell = () => ({
-  ...{ cwd: home, home, stderr, stdin: Readable.from([]) },
+  cwd: home,
+  home,
+  stderr,
+  stdin: Readable.from([]),
   env: { TENDRIL_CONFIG: join(home, 'config.yaml'), TENDRIL_TOKEN: IN_ENV, CI_TOKEN: IN_ENV },
 });
 const openGuard = () => UploadGuard.open(shell(), { token: IN_FLAG });

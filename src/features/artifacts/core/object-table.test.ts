@@ -60,7 +60,9 @@ describe('an object', () => {
     const site = new TestOrchestrator();
     site.request(set('models/a', '1'));
     const objects = ['models/b', 'models/a'].map((key) => ({
-      ...{ key, sha256: hashOf('2'), bytes: 1 },
+      key,
+      sha256: hashOf('2'),
+      bytes: 1,
       ifVersion: 0,
     }));
     expect(site.request({ type: 'setObjects', objects })).toMatchObject({ ok: false });

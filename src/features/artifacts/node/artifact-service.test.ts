@@ -24,7 +24,9 @@ function serviceWith(more: Partial<ArtifactServiceComponents>): ArtifactService 
   const clock = systemClock;
   const noParent = () => Promise.reject(new Error('there is no parent'));
   const components = {
-    ...{ clock, events: new ReplicaEvents(), logger: silentLogger },
+    clock,
+    events: new ReplicaEvents(),
+    logger: silentLogger,
     core: new TestOrchestrator().core,
     streams: new ChildStreams({ clock, newId: () => 'a-stream', request: () => undefined }),
     identity: { replica: { caPem: '', certificatePem: '', keyPem: '' } },
@@ -59,7 +61,10 @@ test('says that the disk of another voter is full', async () => {
   const authority = new Authority(await makeAuthority(Date.now()));
   const identity = await authority.makeServerIdentity(['127.0.0.1'], Date.now());
   const voter = new SecureServer({
-    ...{ host: '127.0.0.1', port: 0, identity, turnedAway: () => undefined },
+    host: '127.0.0.1',
+    port: 0,
+    identity,
+    turnedAway: () => undefined,
     request: (_, response) => {
       const error = { code: 'disk_full', message: 'The disk is full' };
       response.writeHead(507).end(JSON.stringify({ error }));

@@ -24,7 +24,8 @@ beforeEach(async () => {
   asked = [];
   const server = new ObjectServer(
     {
-      ...{ clock: systemClock, logger: silentLogger },
+      clock: systemClock,
+      logger: silentLogger,
       contents: {
         keep: async (read) => {
           let bytes = 0;

@@ -16,8 +16,11 @@ const scale = (replicas: number): ClientRequest => ({
   replicas,
 });
 const resource = (kind: string, spec: unknown): ClientRequest => ({
-  ...{ type: 'applyResource', kind },
-  ...{ name: 'db', labels: {}, spec },
+  type: 'applyResource',
+  kind,
+  name: 'db',
+  labels: {},
+  spec,
 });
 
 function siteWithRecords(): TestOrchestrator {

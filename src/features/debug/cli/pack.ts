@@ -18,8 +18,14 @@ export async function* pack(
   try {
     const found = await lstat(source);
     const entry = {
-      ...{ path, mode: found.mode & 0o777, uid: 0, gid: 0, modifiedMs: found.mtimeMs },
-      ...{ bytes: 0, target: '', content: [] },
+      path,
+      mode: found.mode & 0o777,
+      uid: 0,
+      gid: 0,
+      modifiedMs: found.mtimeMs,
+      bytes: 0,
+      target: '',
+      content: [],
     };
     if (found.isFile())
       yield {

@@ -22,7 +22,9 @@ export function operationRoutes(api: Api): void {
       `/v1/topologies/:name/${word}`,
       {
         schema: {
-          ...{ operationId: type, summary, tags },
+          operationId: type,
+          summary,
+          tags,
           params: nameParamsSchema,
           response: { 200: outcomeSchema },
         },
@@ -35,7 +37,8 @@ export function operationRoutes(api: Api): void {
     '/v1/topologies/:name/dissolve',
     {
       schema: {
-        ...{ operationId: 'dissolveTopology', tags },
+        operationId: 'dissolveTopology',
+        tags,
         summary:
           'Deletes a topology and its clusters, even if their workloads cannot move elsewhere',
         params: nameParamsSchema,

@@ -129,7 +129,10 @@ function clustersToPlan(
     const { count = one.spec.count, prefer = '' } = selectionOf?.(one) ?? {};
     const preferred = parseSelector(prefer);
     return {
-      ...{ region, cluster, name: ownName, present: before?.nodes ?? [] },
+      region,
+      cluster,
+      name: ownName,
+      present: before?.nodes ?? [],
       spec: { ...one.spec, count },
       selector: selector.ok ? selector.value : [],
       preferred: preferred.ok ? preferred.value : [],
@@ -263,12 +266,18 @@ function planCluster(
   const members = nodes.map(({ name, publicKeyFingerprint }) => {
     const own = spec.nodes[name];
     return {
-      ...{ node: name, name: own?.name ?? name, publicKeyFingerprint },
+      node: name,
+      name: own?.name ?? name,
+      publicKeyFingerprint,
       labels: { ...(own?.labels ?? spec.labels), ...place },
     };
   });
   return {
-    ...{ name, region, cluster, leadership: spec.leadership, retention: spec.retention },
+    name,
+    region,
+    cluster,
+    leadership: spec.leadership,
+    retention: spec.retention,
     count: spec.count,
     voters: Math.min(spec.voters ?? (nodes.length >= 3 ? 3 : 1), nodes.length),
     members: members.sort((a, b) => (a.node < b.node ? -1 : 1)),

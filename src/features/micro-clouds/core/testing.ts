@@ -6,8 +6,13 @@ export const keyOf = (node: string) => node.charCodeAt(0).toString(16).padStart(
 
 export function freeNode(name: string, more: Partial<PoolMember> = {}): PoolMember {
   return {
-    ...{ name, labels: { os: 'linux' }, position: undefined, publicKeyFingerprint: keyOf(name) },
-    ...{ cluster: null, topology: null, isConnected: true },
+    name,
+    labels: { os: 'linux' },
+    position: undefined,
+    publicKeyFingerprint: keyOf(name),
+    cluster: null,
+    topology: null,
+    isConnected: true,
     ...more,
   };
 }
@@ -19,10 +24,17 @@ export function formationOf(
   more: Partial<Formation> = {},
 ): Formation {
   return {
-    ...{ number, firstNumber: 1, cluster: 'milan-north-m1', leadership: 'standing' },
+    number,
+    firstNumber: 1,
+    cluster: 'milan-north-m1',
+    leadership: 'standing',
     founder: nodes[0] ?? 'a',
     members: nodes.map((node) => ({
-      ...{ node, name: node, labels: {}, publicKeyFingerprint: keyOf(node), isVoter: true },
+      node,
+      name: node,
+      labels: {},
+      publicKeyFingerprint: keyOf(node),
+      isVoter: true,
     })),
     ...more,
   };

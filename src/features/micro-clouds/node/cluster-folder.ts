@@ -158,7 +158,10 @@ export class ClusterFolder {
     const { broker, certificatePem, orchestratorName } = answer;
     const parent = { url: home.parentUrl(), name: orchestratorName };
     await writeParentIdentity(this.store, {
-      ...{ ...parent, keyPem, certificatePem, caPem: answer.caPem },
+      ...parent,
+      keyPem,
+      certificatePem,
+      caPem: answer.caPem,
       ...(broker === undefined ? {} : { broker }),
     });
     return (await readProfile(this.store)) ?? profile;

@@ -52,8 +52,12 @@ export class FormationHandler {
     this.#checkNode(peer);
     const { publicKeyFingerprint } = await signer.readRequest(csrPem);
     const { name } = await this.#submit({
-      ...{ type: 'foundCluster', node: peer.name, number },
-      ...{ url, caFingerprint, publicKeyFingerprint },
+      type: 'foundCluster',
+      node: peer.name,
+      number,
+      url,
+      caFingerprint,
+      publicKeyFingerprint,
     });
     const nowMs = clock.nowMs();
     return {

@@ -62,7 +62,12 @@ function placeViews(part: PartRecord, id: string): PartView[] {
     ({ exitCode = null, node = '', outcome, output = '', ranMs = null, reason = '' }) => ({
       id,
       state: STATE_OF_OUTCOME[outcome ?? 'refused'],
-      ...{ reason, node, attempt: part.attempt, exitCode, output, ranMs },
+      reason,
+      node,
+      attempt: part.attempt,
+      exitCode,
+      output,
+      ranMs,
     }),
   );
 }

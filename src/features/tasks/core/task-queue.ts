@@ -128,8 +128,16 @@ export class TaskQueue {
     const { parallel } = work.rules;
     const number = this.nextRun++;
     const run: TaskRun = {
-      ...{ id, number, name, isDeclared, isOfParent, env, work: this.#works.keep(work).number },
-      ...{ createdAtMs: atMs, parts: [], open: 0 },
+      id,
+      number,
+      name,
+      isDeclared,
+      isOfParent,
+      env,
+      work: this.#works.keep(work).number,
+      createdAtMs: atMs,
+      parts: [],
+      open: 0,
     };
     this.runs.set(id, run);
     if (isDeclared) this.#lastRuns.set(name, run);

@@ -57,7 +57,9 @@ export class TaskTriggers {
 
   toJSON(): readonly StoredTrigger[] {
     return [...this.#byTask].map(([task, { handledMs, lastRanMs, succeeded }]) => ({
-      ...{ task, handledMs, lastRanMs },
+      task,
+      handledMs,
+      lastRanMs,
       succeeded: [...succeeded],
     }));
   }

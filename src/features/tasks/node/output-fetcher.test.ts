@@ -55,7 +55,9 @@ function rig(others: readonly BlobSource[] = [], diskReserveBytes = 0) {
   const space = { ...limits, diskReserveBytes };
   const cache = new BlobCache(
     {
-      ...{ clock, store, used: () => [] },
+      clock,
+      store,
+      used: () => [],
       sources: (blob) => [...offers.sourcesOf(blob), ...others],
     },
     space,
@@ -164,7 +166,10 @@ test('only the nodes whose files are lost have failed', async () => {
     (path.includes(other.sha256) ? lost : send)(response, from, path),
   );
   const places = [outputs, [other], undefined].map((files, at) => ({
-    ...{ node: `n${at}`, outcome: 'succeeded' as const, exitCode: 0, outputs: files },
+    node: `n${at}`,
+    outcome: 'succeeded' as const,
+    exitCode: 0,
+    outputs: files,
   }));
   const report = await rig([noBlob])('c1', 'a', { places });
   const reason = 'c1 no longer has its output files';

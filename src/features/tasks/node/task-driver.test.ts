@@ -23,7 +23,9 @@ function driverOf(runtime: Partial<Runtime>, secretFiles: Partial<typeof noSecre
     done = resolve;
   });
   const driver = new TaskDriver({
-    ...{ clock: systemClock, logger: silentLogger, runtimes: [testRuntime(runtime)] },
+    clock: systemClock,
+    logger: silentLogger,
+    runtimes: [testRuntime(runtime)],
     objects: noObjects,
     secrets: { ...noSecrets, files: { ...noSecrets.files, ...secretFiles } },
     host: {

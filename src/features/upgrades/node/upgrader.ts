@@ -86,7 +86,9 @@ export class Upgrader {
   #report(): UpgradeReport {
     const state = this.#state;
     return {
-      ...{ version: this.#init.version, platform: PLATFORM, phase: state.phase },
+      version: this.#init.version,
+      platform: PLATFORM,
+      phase: state.phase,
       receivedBytes: state.phase === 'preparing' ? state.receivedBytes : 0,
       problem: state.phase === 'failed' ? reportedReason(state.problem) : '',
     };

@@ -34,7 +34,9 @@ export function prometheusRoutes(api: Api, context: RouteContext): void {
           labels: {
             __scheme__: 'https',
             __metrics_path__: `/v1/instances/${id}/metrics`,
-            ...{ instance: id, service, node },
+            instance: id,
+            service,
+            node,
           },
         })),
   );

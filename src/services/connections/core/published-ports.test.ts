@@ -14,7 +14,9 @@ function rootWithClusters(): TestOrchestrator {
 
 /** As a port is known where it comes from. */
 const known = (at: string, port: number, service: string): PublishedPort => ({
-  ...{ at, port, service },
+  at,
+  port,
+  service,
   proxyProtocol: false,
 });
 const publishedBy = (site: TestOrchestrator) => site.core.viewContext(site.nowMs).published;

@@ -2,7 +2,10 @@ import { expect, test } from 'vitest';
 import { sharePort } from './share-port.ts';
 
 const port = (service: string, host?: string) => ({
-  ...{ at: '', port: 443, service, proxyProtocol: false },
+  at: '',
+  port: 443,
+  service,
+  proxyProtocol: false,
   ...(host && { host }),
 });
 const [shop, blog] = [port('shop', 'shop.example.org'), port('blog', 'blog.example.org')];

@@ -87,7 +87,8 @@ async function startNode(
 const uses = [{ service: 'order-db' }];
 const ports = [{ name: 'http', reach: 'services' }];
 const assignment = (id: string, spec: object) => ({
-  ...{ id, service: 'shop' },
+  id,
+  service: 'shop',
   spec: serviceSpecSchema.parse(spec),
 });
 const ofProcess = assignment('p-1', { runtime: 'process', command: ['x'], uses, ports });
@@ -196,7 +197,8 @@ it('restores its rules after a change, polls without a watch, and is idle withou
 });
 
 const ofDatabase = assignment('d-1', {
-  ...{ runtime: 'container', image: 'x' },
+  runtime: 'container',
+  image: 'x',
   ports: [{ name: 'sql', containerPort: 5432, reach: 'services' }],
 });
 

@@ -11,7 +11,10 @@ import { silentLogger } from '../../../ports/logger.ts';
 import { PortPublisher } from './port-publisher.ts';
 
 const published = (more: Partial<PublishedPort> = {}): PublishedPort => ({
-  ...{ at: '', port: 443, service: 'shop', proxyProtocol: false },
+  at: '',
+  port: 443,
+  service: 'shop',
+  proxyProtocol: false,
   ...more,
 });
 
@@ -23,7 +26,9 @@ class Machine {
   readonly connected: Duplex[] = [];
   closed: readonly PortFailure[] = [];
   readonly publisher = new PortPublisher({
-    ...{ clock: this.clock, join, logger: silentLogger },
+    clock: this.clock,
+    join,
+    logger: silentLogger,
     listen: async (port, accept) => {
       if (this.taken.has(port)) throw new CodedError('port_in_use', String(port));
       this.#accept.set(port, accept);

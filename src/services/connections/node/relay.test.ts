@@ -41,7 +41,9 @@ beforeEach(() => {
   events = new ReplicaEvents();
   asked = [];
   relay = new Relay({
-    ...{ clock, core: site.core, events },
+    clock,
+    core: site.core,
+    events,
     driver: { watch: () => () => undefined },
     group: { dialUrl: () => '', replicaNamed: () => null },
     identity: { replica: { caPem: '', certificatePem: '', keyPem: '' } },

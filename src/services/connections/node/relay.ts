@@ -285,7 +285,8 @@ export class Relay implements Subsystem {
         throw new CodedError('not_found', `${target} among the instances of ${use.service}`);
       return (await this.#toParent.get()).open({
         ...headersOfUse(assignment, use.service, scope),
-        ...{ [TARGET]: target.slice(ABOVE.length), [KEY]: key },
+        [TARGET]: target.slice(ABOVE.length),
+        [KEY]: key,
       });
     }
     const targets = await this.#targetsOf(use);

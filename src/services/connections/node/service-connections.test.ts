@@ -18,7 +18,8 @@ function withOrchestrator(
     return new Tunnel(near);
   });
   const components = {
-    ...{ clock, tunnel },
+    clock,
+    tunnel,
     instancesHere: () => (here === '' ? [] : [here]),
     connectLocally: async () => duplexPair()[0],
     identity: () => ({ caPem: '', certificatePem: '', keyPem: '' }),
@@ -82,7 +83,9 @@ test('an instance that ends while it waits for the list opens no session', async
     connections.end();
     if (requests.length === 1) request.accept().end('[{"id":"db-1","isHere":false}]');
   });
-  await expect(connections.connect('any', { protocol: 'tcp' })).rejects.toThrow('no longer uses db');
+  await expect(connections.connect('any', { protocol: 'tcp' })).rejects.toThrow(
+    'no longer uses db',
+  );
   expect(requests).toHaveLength(1);
 });
 

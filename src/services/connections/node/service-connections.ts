@@ -153,7 +153,8 @@ export class ServiceConnections {
     const isHere = new Set(this.#targets.flatMap((target) => (target.isHere ? target.id : [])));
     const reached = [...this.#records].filter(([, { avoidedUntilMs }]) => avoidedUntilMs === 0);
     const views: ConnectionView[] = reached.map(([target, { delayMs }]) => ({
-      ...{ ...use, target },
+      ...use,
+      target,
       way: isHere.has(target) ? 'node' : (this.#sessions.get(target)?.way ?? 'relayed'),
       openedInMs: Math.round(delayMs * 10) / 10,
       open: this.#openStreams.get(target) ?? 0,

@@ -18,7 +18,9 @@ const id = 'vm-1';
 const SOURCE = { id: 'vm-2', role: 'source' } as const;
 const TARGET = { id, role: 'target' } as const;
 const spec = serviceSpecSchema.parse({
-  ...{ runtime: 'vm', kernel: 'linux', ports: [{ name: 'http', containerPort: 80 }] },
+  runtime: 'vm',
+  kernel: 'linux',
+  ports: [{ name: 'http', containerPort: 80 }],
   health: { liveness: { http: { port: 'http' }, threshold: 1 } },
 });
 

@@ -91,7 +91,9 @@ export class NodeMigrations {
         if (machine === null && role === 'source') return report({ id, phase: 'left' });
         if (machine === null) throw new CodedError('instance_ended', `${instance} has exited`);
         const components = {
-          ...{ clock, machine, report },
+          clock,
+          machine,
+          report,
           endMachine: () => endMachine(instance),
           openSession: () => this.#openSession(instance),
         };

@@ -239,7 +239,9 @@ test('a cluster replaces its instances when the parent restarts them', () => {
   const site = new TestOrchestrator();
   site.node('n1');
   const spec = serviceSpecSchema.parse({
-    ...{ runtime: 'process', command: ['web'], replicas: 'per-node' },
+    runtime: 'process',
+    command: ['web'],
+    replicas: 'per-node',
     update: { provenAfter: '0s' },
   });
   site.fromParent({ id: 'web-7', service: 'web', spec });

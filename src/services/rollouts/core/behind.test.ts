@@ -20,8 +20,15 @@ const place = (number: number): Command => ({
   type: 'decide',
   decisions: [
     {
-      ...{ do: 'create', id: `web-${number}`, number, service: 'web', generation: 1 },
-      ...{ replaces: null, target: null, avoid: null, child: 'n1' },
+      do: 'create',
+      id: `web-${number}`,
+      number,
+      service: 'web',
+      generation: 1,
+      replaces: null,
+      target: null,
+      avoid: null,
+      child: 'n1',
     },
   ],
 });
@@ -40,15 +47,14 @@ const ENTRIES: readonly Command[] = [
     uses: null,
   }),
   request({
-    ...{
-      type: 'registerReplica',
-      id: 'b',
-      name: 'b',
-      url: 'https://b:7443',
-      role: 'voter',
-      works: false,
-    },
-    ...{ publicKeyFingerprint: 'b', ...token },
+    type: 'registerReplica',
+    id: 'b',
+    name: 'b',
+    url: 'https://b:7443',
+    role: 'voter',
+    works: false,
+    publicKeyFingerprint: 'b',
+    ...token,
   }),
   request({
     type: 'createToken',
@@ -93,15 +99,13 @@ function replica(leading: LeadershipMode) {
     hello(version: number, more?: true): readonly OrchestratorEffect[] {
       const total = { cpuMilli: 1_000, memoryBytes: 2 ** 30, diskBytes: 0 };
       const summary = summaryOfNode({
-        ...{
-          name: 'n1',
-          total,
-          free: total,
-          load: 0,
-          architecture: 'amd64',
-          runtimes: ['process'],
-          labels: {},
-        },
+        name: 'n1',
+        total,
+        free: total,
+        load: 0,
+        architecture: 'amd64',
+        runtimes: ['process'],
+        labels: {},
       });
       const message = {
         type: 'hello',

@@ -20,14 +20,12 @@ beforeEach(() => {
 
 function decide(more: Partial<DecisionRecord> = {}): void {
   chain.append({
-    ...{
-      atMs: Date.UTC(2026, 0, 2, 3, 4, 5),
-      cause: 'create',
-      service: 'web',
-      instance: 'web-1',
-      replaces: null,
-      request: 'key-1',
-    },
+    atMs: Date.UTC(2026, 0, 2, 3, 4, 5),
+    cause: 'create',
+    service: 'web',
+    instance: 'web-1',
+    replaces: null,
+    request: 'key-1',
     seen: {
       policy: 'least-loaded',
       candidates: [
@@ -37,7 +35,10 @@ function decide(more: Partial<DecisionRecord> = {}): void {
       others: 3,
       rejected: { resources: 2, cordoned: 1 },
     },
-    ...{ choice: 'n1', term: 4, leader: 'site', votes: [{ voter: 'n2', load: 0.5 }] },
+    choice: 'n1',
+    term: 4,
+    leader: 'site',
+    votes: [{ voter: 'n2', load: 0.5 }],
     ...more,
   });
   rig.backend.records.splice(0, rig.backend.records.length, ...chain.list(limits.decisionRecords));

@@ -3,7 +3,10 @@ import { type ApiRig, call, startApi } from '../../../api/testing/api-rig.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 
 const DIRECTORY = {
-  ...{ service: 'web', moves: [], measured: [], startsOnDemand: false },
+  service: 'web',
+  moves: [],
+  measured: [],
+  startsOnDemand: false,
   destinations: [{ instance: 'web-2', address: '198.51.100.2', port: 8080 }],
 };
 const PEER = { id: 'b', name: 'n2', publicKeyPem: '', publicKeyFingerprint: 'f' };
@@ -16,7 +19,10 @@ beforeAll(async () => {
   const unused = () => Promise.reject(new Error('not used here'));
   rig = await startApi({
     group: {
-      ...{ join: unused, renew: unused, secrets: unused, move: unused },
+      join: unused,
+      renew: unused,
+      secrets: unused,
+      move: unused,
       view: () => ({ leader: null, quorum: false, paused: false, replicas: [] }) as never,
       peerOf: () => (isCertified ? PEER : null),
       checkMember: () => {

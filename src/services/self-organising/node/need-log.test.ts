@@ -7,15 +7,25 @@ const resources = { cpu: 10, memory: 30, disk: 10 };
 const slow = (network: string) => ({ network, users: 1, latencyMs: 90, isSlow: true }) as const;
 const calm: InstanceUsage = { users: [], resources };
 const instance: InstanceReport = {
-  ...{ id: 'web-1', node: '', state: 'RUNNING', reason: '', endpoints: [] },
-  ...{ exitCode: null, restarts: 0, sinceMs: 0 },
+  id: 'web-1',
+  node: '',
+  state: 'RUNNING',
+  reason: '',
+  endpoints: [],
+  exitCode: null,
+  restarts: 0,
+  sinceMs: 0,
 };
 
 test('each need is logged once, when it begins', () => {
   const lines: unknown[] = [];
   const log = new NeedLog({ info: (fields) => void lines.push(fields) });
   const report = (usage: InstanceUsage): Report => ({
-    ...{ type: 'report', session: 's', sequence: 1, version: 1, gone: [] },
+    type: 'report',
+    session: 's',
+    sequence: 1,
+    version: 1,
+    gone: [],
     changed: [{ ...instance, usage }],
   });
   for (const usage of [

@@ -39,7 +39,8 @@ const run = (ready: boolean) =>
   site.report(
     'n1',
     site.on('n1').map((id) => ({
-      ...{ ...reportOf(id, 'RUNNING'), endpoints: [ENDPOINT] },
+      ...reportOf(id, 'RUNNING'),
+      endpoints: [ENDPOINT],
       ...(!ready && { ready }),
     })),
   );

@@ -10,7 +10,9 @@ const NODES = ['n1', 'n2', 'n3'];
 /** `folders`: such as `/srv/a` or `/srv/a:ro`. Without its data, it would go to an empty node. */
 function specOf(folders: readonly string[], more: object = {}) {
   const mounts = folders.map((folder, at) => ({
-    ...{ source: folder.replace(':ro', ''), target: `/${at}`, readOnly: folder.endsWith(':ro') },
+    source: folder.replace(':ro', ''),
+    target: `/${at}`,
+    readOnly: folder.endsWith(':ro'),
   }));
   const placement = { policy: 'least-loaded' };
   return serviceSpecSchema.parse({ runtime: 'container', image: 'a', mounts, placement, ...more });

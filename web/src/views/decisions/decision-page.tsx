@@ -23,7 +23,8 @@ const RECORD_MS = 30_000;
 export function DecisionPage({ name }: { readonly name: string }) {
   const path = `/v1/decisions/${encodeURIComponent(name)}`;
   const { value: record, error } = useAnswer<DecisionRecord>(path, RECORD_MS);
-  if (record === null) return <Unanswered noun="decision" view="decisions" {...{ name, error }} />;
+  if (record === null)
+    return <Unanswered noun="decision" view="decisions" name={name} error={error} />;
   const { instance, service, choice, cause, seen, replaces, leader, term, votes } = record;
   const facts = {
     Instance: <a href={href('instances', instance)}>{instance}</a>,

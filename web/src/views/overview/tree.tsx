@@ -34,7 +34,8 @@ export function Tree({ clusters, nodes }: TreeProps) {
           {rows.slice(first, end).map((row) => (
             <Row
               key={row.path}
-              {...{ row, largest }}
+              row={row}
+              largest={largest}
               isOpen={isOpen(row)}
               onToggle={() => setChosen(new Map(chosen).set(row.path, !isOpen(row)))}
             />
@@ -80,7 +81,7 @@ function Row({ row, largest, isOpen, onToggle }: RowProps) {
           <span class="muted tree-count">{count === 1 ? '1 node' : `${count} nodes`}</span>
         )}
       </span>
-      <Badge {...{ health, label }} />
+      <Badge health={health} label={label} />
       <span class="meter">
         <span class="meter-bar" style={{ width: `${4 + (total / largest) * 60}px` }}>
           <span style={{ width: `${ratio * 100}%` }} />

@@ -43,7 +43,7 @@ export function ServicePage({ name }: { readonly name: string }) {
     <Page
       title={name}
       badge={<Badge {...serviceCondition(service)} />}
-      actions={mayChange && <ServiceActions {...{ service, versions }} />}
+      actions={mayChange && <ServiceActions service={service} versions={versions} />}
     >
       <WhyUnplaced instances={own} />
       <ServiceNotices service={service} instances={own} />

@@ -57,7 +57,7 @@ export function UserMap({ users, instances }: UserMapProps) {
     </g>
   );
   return (
-    <WorldMap label="Map of instances and users" {...{ marks, include, overlay }}>
+    <WorldMap label="Map of instances and users" marks={marks} include={include} overlay={overlay}>
       <span class="key cell">Capacity grid</span>
       {elsewhere.length > 0 && <span class="key elsewhere">At other sites</span>}
       <span class="key group">Users with high latency</span>
@@ -73,7 +73,7 @@ function cellShape({ northWest, southEast, freeCpu }: CellArea, locate: Locate, 
   const [x, y] = [(from.x + to.x - width) / 2, (from.y + to.y - height) / 2];
   return (
     <g class={style}>
-      <rect {...{ x, y, width, height }} rx={3} fill-opacity={0.04 + freeCpu / 500} />
+      <rect x={x} y={y} width={width} height={height} rx={3} fill-opacity={0.04 + freeCpu / 500} />
       <text x={x + width / 2} y={y - 5}>
         {freeCpu}% CPU free
       </text>

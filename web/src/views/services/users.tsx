@@ -80,7 +80,7 @@ export function ServiceUsers({ service, instances }: ServiceUsersProps) {
   return (
     <Columns>
       <Section title="Instances and users">
-        <UserMap {...{ users, instances }} />
+        <UserMap users={users} instances={instances} />
       </Section>
       <div class="stack">
         <Section title="Machine utilisation">

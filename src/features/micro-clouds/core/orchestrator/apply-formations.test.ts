@@ -13,12 +13,17 @@ test('a node that has left two clusters gets the formation of the last one', () 
   };
   const found = (name: string, ...nodes: readonly [string, ...string[]]) =>
     applyFormationStep(context, {
-      ...{ do: 'found', topology: 'milan', cluster: headOf(name), founder: nodes[0] },
+      do: 'found',
+      topology: 'milan',
+      cluster: headOf(name),
+      founder: nodes[0],
       members: formationOf(1, nodes).members,
     });
   const change = (name: string, ...nodes: readonly string[]) =>
     applyFormationStep(context, {
-      ...{ do: 'changeMembers', cluster: headOf(name), seenNumber: 1 },
+      do: 'changeMembers',
+      cluster: headOf(name),
+      seenNumber: 1,
       members: formationOf(1, nodes).members,
     });
   found('m2', 'b');

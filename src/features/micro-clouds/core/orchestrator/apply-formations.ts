@@ -44,7 +44,8 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
       return;
     }
     formations.putGoal(topology, {
-      ...{ clusters, operation: id },
+      clusters,
+      operation: id,
       beforeCanary: hasCanaries ? before : null,
     });
     assignClusters(context.state, topology, clusters);
@@ -62,11 +63,21 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
     const before = formations.clusters.get(name);
     const number = formations.takeNumber();
     const formation: Formation = {
-      ...{ number, cluster: name, firstNumber: number, founder, leadership, retention },
+      number,
+      cluster: name,
+      firstNumber: number,
+      founder,
+      leadership,
+      retention,
       members: [...members],
     };
     formations.putCluster({
-      ...{ topology, region, cluster, formation, changedAtMs: atMs, isSettled: false },
+      topology,
+      region,
+      cluster,
+      formation,
+      changedAtMs: atMs,
+      isSettled: false,
       attempts: (before?.attempts ?? 0) + 1,
       former: formerOf(before, members),
       problems: [],
@@ -87,7 +98,9 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
     const isSame =
       isEqual(members, before.formation.members) && retention === before.formation.retention;
     change(context, before, {
-      ...{ region, cluster, attempts: isSame ? before.attempts + 1 : 1 },
+      region,
+      cluster,
+      attempts: isSame ? before.attempts + 1 : 1,
       formation: {
         ...before.formation,
         members: [...members],
@@ -241,8 +254,12 @@ function change(
   const formation = { ...now.formation, number };
   const { cluster: name, members } = formation;
   formations.putCluster({
-    ...{ ...before, ...now, formation },
-    ...{ changedAtMs: context.atMs, isSettled: false, problems: [] },
+    ...before,
+    ...now,
+    formation,
+    changedAtMs: context.atMs,
+    isSettled: false,
+    problems: [],
     former: formerOf(before, members),
   });
   forgetInOthers(formations, formation);

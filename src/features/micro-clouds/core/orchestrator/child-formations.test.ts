@@ -9,8 +9,15 @@ function clusterThatReports(report: { readonly ownServices: number; readonly url
   const state = new OrchestratorState(sha256);
   const formation = formationOf(1, ['a', 'b'], { meetingPoint: MEETING_POINT });
   state.formations.putCluster({
-    ...{ topology: 'milan', region: 'north', cluster: 'm1', formation, changedAtMs: 0 },
-    ...{ isSettled: true, attempts: 0, former: [], problems: [] },
+    topology: 'milan',
+    region: 'north',
+    cluster: 'm1',
+    formation,
+    changedAtMs: 0,
+    isSettled: true,
+    attempts: 0,
+    former: [],
+    problems: [],
   });
   const observations = new Observations(() => true);
   const link = observations.getOrCreate(formation.cluster, 0);

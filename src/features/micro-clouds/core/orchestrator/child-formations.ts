@@ -124,7 +124,9 @@ export function formationReport(
   const withVolumes = new Set(state.volumes.all().map(({ child }) => child));
   const holders = own.members.flatMap(({ name, node }) => (withVolumes.has(name) ? node : []));
   const report = {
-    ...{ number: own.number, missing, ownServices: declared.length },
+    number: own.number,
+    missing,
+    ownServices: declared.length,
     ...(holders.length > 0 && { holders }),
   };
   return url === undefined ? report : { ...report, url };

@@ -8,7 +8,11 @@ const member = (name: string) => {
 };
 
 const FORMATION: Formation = {
-  ...{ number: 7, firstNumber: 7, cluster: 'milan', founder: 'a', leadership: 'standing' },
+  number: 7,
+  firstNumber: 7,
+  cluster: 'milan',
+  founder: 'a',
+  leadership: 'standing',
   members: ['a', 'b', 'c'].map(member),
 };
 
@@ -83,8 +87,16 @@ test('the replica does not vouch for a node that has left the cluster (G2)', () 
   site.step({
     type: 'uplinkMessageReceived',
     message: {
-      ...{ type: 'desired', session: 'up', epoch: 'p', from: 1, to: 1, more: false },
-      ...{ set: [], unset: [], heartbeatMs: 1_000, formation },
+      type: 'desired',
+      session: 'up',
+      epoch: 'p',
+      from: 1,
+      to: 1,
+      more: false,
+      set: [],
+      unset: [],
+      heartbeatMs: 1_000,
+      formation,
     },
   });
   site.pass(500, 'a', 'b', 'c');

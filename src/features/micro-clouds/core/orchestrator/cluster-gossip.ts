@@ -119,7 +119,8 @@ export class ClusterGossip {
     this.#context.emit({ type: 'vouch', member, isAlive });
     if (isAlive)
       this.#context.addEvent({
-        ...{ level: 'warning', subject: `node/${member}` },
+        level: 'warning',
+        subject: `node/${member}`,
         message: 'is connected, but the other members cannot reach it over UDP',
       });
   }

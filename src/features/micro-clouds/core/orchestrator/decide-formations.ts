@@ -204,7 +204,10 @@ class TopologySteps {
     const founder = must(byVote[attempts % byVote.length], 'a member').node;
     const { members: _, voters, ...cluster } = planned;
     this.#steps.push({
-      ...{ do: 'found', topology: this.#topology, cluster, founder },
+      do: 'found',
+      topology: this.#topology,
+      cluster,
+      founder,
       members: withVoters(members, voters, (node) => node === founder),
     });
   }

@@ -29,7 +29,10 @@ export function topologyView(record: ResourceRecord, context: ViewContext): Topo
     ({ formation }) => !planned.some((one) => one.name === formation.cluster),
   );
   return {
-    ...{ name, labels, createdAtMs, updatedAtMs },
+    name,
+    labels,
+    createdAtMs,
+    updatedAtMs,
     phase: phaseOf(operation, goal),
     reason: reasonOf(operation, context),
     operation: operation?.id ?? '',
@@ -66,7 +69,9 @@ function plannedClusterView(planned: PlannedCluster, context: ViewContext): Clus
   if (cluster) return formedClusterView(cluster, context);
   const { members, name, region, voters } = planned;
   const nodes = withVoters(members, voters, () => false).map(({ isVoter, name, node }) => ({
-    ...{ node, name, isVoter },
+    node,
+    name,
+    isVoter,
     problem: '',
   }));
   return { region, cluster: planned.cluster, name, state: 'reserved', nodes };
@@ -79,10 +84,14 @@ function formedClusterView(
   const { cluster: name, members } = formation;
   const missing = observations.children.get(name)?.formation?.missing ?? [];
   return {
-    ...{ region, cluster, name },
+    region,
+    cluster,
+    name,
     state: members.length === 0 ? 'ending' : isSettled ? 'ready' : 'forming',
     nodes: members.map(({ isVoter, name, node }) => ({
-      ...{ node, name, isVoter },
+      node,
+      name,
+      isVoter,
       problem:
         problems.find((problem) => problem.node === node)?.reason ??
         (missing.includes(node) ? 'is not connected' : ''),

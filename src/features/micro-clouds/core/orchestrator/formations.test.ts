@@ -119,7 +119,11 @@ function siteWithCluster(...nodes: readonly string[]) {
     type: 'childMessageReceived',
     child: 'milan-north-m1',
     message: {
-      ...{ ...hello, session: 's', software: site.software, instances: [], summary: summary('a') },
+      ...hello,
+      session: 's',
+      software: site.software,
+      instances: [],
+      summary: summary('a'),
       formation: { number, missing: [], ownServices: 0 },
     },
   });
@@ -223,15 +227,23 @@ describe('topologies of one file', () => {
 describe('a queue', () => {
   const addQueue = (site: TestOrchestrator, operations: object) =>
     site.request({
-      ...{ type: 'applyResource', kind: 'Queue', name: 'slow', labels: {} },
+      type: 'applyResource',
+      kind: 'Queue',
+      name: 'slow',
+      labels: {},
       spec: queueSchema.parse({
-        ...{ apiVersion: 'tendril/v1', kind: 'Queue', metadata: { name: 'slow' } },
+        apiVersion: 'tendril/v1',
+        kind: 'Queue',
+        metadata: { name: 'slow' },
         spec: { operations },
       }).spec,
     });
   const applyQueued = (site: TestOrchestrator, name: string, node: string) =>
     site.request({
-      ...{ type: 'applyResource', kind: 'Topology', name, labels: {} },
+      type: 'applyResource',
+      kind: 'Topology',
+      name,
+      labels: {},
       spec: spec({ nodes: { [node]: {} } }, { queue: 'slow' }),
     });
 

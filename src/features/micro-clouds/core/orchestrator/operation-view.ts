@@ -12,7 +12,13 @@ export function operationView({
   topology,
 }: OperationRecord): OperationView {
   return {
-    ...{ id, topology, action, state, reason, createdAtMs, endedAtMs },
+    id,
+    topology,
+    action,
+    state,
+    reason,
+    createdAtMs,
+    endedAtMs,
     steps: [...steps],
   };
 }

@@ -45,7 +45,9 @@ export function planOperation(
   }
   const canaries = planTopology(
     {
-      ...{ name: topology, spec: { regions: canariesOf(spec) }, areCanaries: true },
+      name: topology,
+      spec: { regions: canariesOf(spec) },
+      areCanaries: true,
       present: presentClusters(before.clusters),
       takenNames: namesOfOthers(context, topology),
       selectionOf: selectionIn(context.state, { action, topology }),
@@ -69,7 +71,9 @@ export function planWhole(
   const own = state.formations.goals.get(topology)?.clusters ?? [];
   const holders = new Set([...own, ...moved].flatMap(({ name }) => holdersIn(context, name)));
   const toPlan: TopologyToPlan = {
-    ...{ name: topology, spec, holders },
+    name: topology,
+    spec,
+    holders,
     present: [...presentClusters(own), ...presentClusters(moved)],
     takenNames: namesOfOthers(context, topology),
     selectionOf: selectionIn(state, operation),

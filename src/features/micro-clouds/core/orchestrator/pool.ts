@@ -21,7 +21,9 @@ export function poolMembers({
     const holder = taken?.get(name) ?? state.formations.holderOf(name);
     return [
       {
-        ...{ name, publicKeyFingerprint, position: summary?.groups[0]?.position },
+        name,
+        publicKeyFingerprint,
+        position: summary?.groups[0]?.position,
         labels: summary && labelsOfNode(summary),
         cluster: holder?.cluster ?? null,
         topology: holder?.topology ?? null,

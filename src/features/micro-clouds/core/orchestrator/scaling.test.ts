@@ -59,7 +59,10 @@ class ScaledSite extends TestOrchestrator {
       type: 'childMessageReceived',
       child: CLUSTER,
       message: {
-        ...{ ...hello, session: `s${this.nowMs}`, software: this.software, instances: [] },
+        ...hello,
+        session: `s${this.nowMs}`,
+        software: this.software,
+        instances: [],
         version: this.versions.get(CLUSTER) ?? 0,
         summary: { ...all, load: this.load },
         formation: { number, missing: [], ownServices: 0 },

@@ -27,8 +27,18 @@ export function beginOperation(
   const { spec } = must(state.resource('Topology', topology), topology);
   const { queue } = spec as TopologySpec; // parsed when it was applied
   formations.putOperation({
-    ...{ id, topology, action, scaled, state: 'PENDING', reason: '' },
-    ...{ createdAtMs: atMs, endedAtMs: null, steps: [], queue, postponed: null, together: [] },
+    id,
+    topology,
+    action,
+    scaled,
+    state: 'PENDING',
+    reason: '',
+    createdAtMs: atMs,
+    endedAtMs: null,
+    steps: [],
+    queue,
+    postponed: null,
+    together: [],
     before: clusters.length > 0 && resource ? { resource, clusters, beforeCanary } : null,
   });
   formations.putGoal(topology, { clusters, beforeCanary, operation: id });

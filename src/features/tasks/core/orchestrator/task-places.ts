@@ -44,7 +44,11 @@ export function taskChildren(
     if (summary === null) continue;
     const { kind } = member.record;
     children.push({
-      ...{ name, kind, summary, protocol, ahead: aheadOf(name) },
+      name,
+      kind,
+      summary,
+      protocol,
+      ahead: aheadOf(name),
       cluster: kind === 'cluster' ? name : state.name,
       isCordoned: member.cordoned || member.draining,
       isConnected: session !== null && !isSilent(link, nowMs),

@@ -27,8 +27,11 @@ export const scalingPolicyKind: ResourceKind<ScalingPolicySpec, ScalingPolicyVie
   viewSchema: scalingPolicyViewSchema,
   columns: scalingPolicyColumns,
   applyRequest: ({ labels, name, spec }) => ({
-    ...{ type: 'applyResource', kind: KIND },
-    ...{ name, labels, spec },
+    type: 'applyResource',
+    kind: KIND,
+    name,
+    labels,
+    spec,
   }),
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
   views: (context) =>
@@ -51,12 +54,18 @@ function scalingPolicyView(
     ({ scaled }) => scaled?.path === spec.cluster,
   );
   return {
-    ...{ name, labels, createdAtMs, updatedAtMs, reason },
+    name,
+    labels,
+    createdAtMs,
+    updatedAtMs,
+    reason,
     nodes: formations.plannedAt(spec.cluster)?.count ?? null,
     load: load && { cpu: Math.round(load.cpu), memory: Math.round(load.memory) },
     lastChange: last
       ? {
-          ...{ operation: last.id, state: last.state, atMs: last.createdAtMs },
+          operation: last.id,
+          state: last.state,
+          atMs: last.createdAtMs,
           message: last.steps[0]?.message ?? '',
         }
       : null,
@@ -76,7 +85,12 @@ function writtenPolicy({
   };
   const { cluster, max, min, step } = rest;
   return {
-    ...{ cluster, min, max, up: written(up), down: written(down), step },
+    cluster,
+    min,
+    max,
+    up: written(up),
+    down: written(down),
+    step,
     ...(prefer !== '' && { prefer }),
   };
 }

@@ -10,7 +10,9 @@ const MINUTE_MS = 60_000;
 
 function parse(spec: object) {
   return validate(scalingPolicySchema, {
-    ...{ apiVersion: 'tendril/v1', kind: 'ScalingPolicy', metadata: { name: 'm1' } },
+    apiVersion: 'tendril/v1',
+    kind: 'ScalingPolicy',
+    metadata: { name: 'm1' },
     spec: { cluster: 'milan/north/m1', min: 2, max: 6, ...spec },
   });
 }
@@ -28,9 +30,13 @@ function cluster(cores: readonly number[], usedCores: number, usedMemory = 0) {
       const total = { cpuMilli: count * 1_000, memoryBytes: count * GIB, diskBytes: 0 };
       const memoryBytes = total.memoryBytes * Math.max(0, 1 - usedMemory / all);
       return summaryOfNode({
-        ...{ name: `n${at}`, total, free: { ...total, memoryBytes } },
+        name: `n${at}`,
+        total,
+        free: { ...total, memoryBytes },
         load: Math.min(1, usedCores / all),
-        ...{ architecture: 'arm64', runtimes: ['process'], labels: {} },
+        architecture: 'arm64',
+        runtimes: ['process'],
+        labels: {},
       });
     }),
   );

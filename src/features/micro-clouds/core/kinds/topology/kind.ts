@@ -19,8 +19,11 @@ export const topologyKind: ResourceKind<TopologySpec, TopologyView> = {
   viewSchema: topologyViewSchema,
   columns: topologyColumns,
   applyRequest: ({ labels, name, spec }) => ({
-    ...{ type: 'applyResource', kind: KIND },
-    ...{ name, labels, spec },
+    type: 'applyResource',
+    kind: KIND,
+    name,
+    labels,
+    spec,
   }),
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
   views: (context) =>

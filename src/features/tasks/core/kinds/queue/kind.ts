@@ -19,8 +19,11 @@ export const queueKind: ResourceKind<QueueSpec, QueueView> = {
   viewSchema: queueViewSchema,
   columns: queueColumns,
   applyRequest: ({ labels, name, spec }) => ({
-    ...{ type: 'applyResource', kind: KIND },
-    ...{ name, labels, spec },
+    type: 'applyResource',
+    kind: KIND,
+    name,
+    labels,
+    spec,
   }),
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
   views: ({ state }) => state.resourcesOf(KIND).map((record) => queueView(record, state)),

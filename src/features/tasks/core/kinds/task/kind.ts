@@ -26,8 +26,11 @@ export const taskKind: ResourceKind<DeclaredTask, TaskView> = {
   viewSchema: taskViewSchema,
   columns: taskColumns,
   applyRequest: ({ labels, name, spec }) => ({
-    ...{ type: 'applyResource', kind: KIND },
-    ...{ name, labels, spec },
+    type: 'applyResource',
+    kind: KIND,
+    name,
+    labels,
+    spec,
   }),
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
   views: ({ state }) => state.resourcesOf(KIND).map((record) => taskView(record, state)),
@@ -45,7 +48,10 @@ function taskView(
   const run = tasks.lastRunOf(name);
   const last = run && runView(run);
   return {
-    ...{ name, labels, createdAtMs, updatedAtMs },
+    name,
+    labels,
+    createdAtMs,
+    updatedAtMs,
     lastRun: last ? { id: last.id, state: last.state, createdAtMs: last.createdAtMs } : null,
     // Parsed when it was applied.
     spec: withRelativeNames(KIND, spec as DeclaredTask, namespaceOf(name)),
